@@ -209,7 +209,8 @@ export class PeerAnswers {
     const { name, size, keepUntil = null, project } = request;
     const fetch = () => this.#fetch(from, name, { size, keepUntil, project });
     yield* this.#progressOf(this.#accept(() => this.#fetches.run(formatName(name), fetch)));
-    await this.#local.use(name, keepUntil, project);
+    if (!(await this.#local.use(name, keepUntil, project)))
+      throw new Fault('diskFull', `the blob ${formatName(name)} was evicted before its copy was confirmed`);
     yield COPY_PROGRESS.encode({ state: 'durable' });
   }
 
@@ -233,7 +234,7 @@ export class PeerAnswers {
   }
 
   async #fetch(from: NodeId, name: BlobName, options: SizedPut): Promise<void> {
-    if (await this.#isIntact(name)) return;
+    if ((await this.#local.use(name, options.keepUntil, options.project)) && (await this.#isIntact(name))) return;
     const { stream } = await this.#dependencies.peers.read(from, name, { start: 0, end: options.size });
     await this.#local.put(name, stream, options);
     this.#accepted += 1;

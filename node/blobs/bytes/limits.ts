@@ -64,7 +64,7 @@ export const BLOB_LIMITS = {
   projectPart: 1 / 2,
   /** Folders that jobs need and that were missing are looked up again after this time. */
   neededRetryMs: 10_000,
-  /** A use of a blob is recorded only when the last recorded use is at least this old. */
+  /** Unless a blob is stored again, its use is recorded only when the last recorded use is at least this old. */
   touchEveryMs: 60_000,
   /** Uses that are recorded in one write. */
   usesAtOnce: 4096,

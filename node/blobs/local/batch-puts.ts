@@ -51,7 +51,7 @@ export class BatchPuts {
     const { stored, packs } = this.#dependencies;
     const lastUse = stored.lastUseFor(options);
     const names = blobs.map(({ name }) => name);
-    const rows = await stored.useLocked(names, options);
+    const rows = await stored.useLocked(names, 'stored', options);
     const absent = blobs.filter((_, at) => rows[at] === null);
     if (this.#isWorthPack(absent, options)) {
       await packs.add(

@@ -1,7 +1,7 @@
 import type { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
-import { Rejection } from '../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import type { PutOptions, Stored } from '../api/blob-store.ts';
 import { consume, gather, readFile, tooLarge } from '../bytes/blob-bytes.ts';
@@ -54,7 +54,7 @@ export class BlobPuts {
   /**
    * Accepts the bytes once they are verified and durable (or as `acknowledge` says); on failure nothing is kept. The
    * bytes of a blob that is already present are verified, and written again only if those on the disk are damaged.
-   * @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`, `diskFailed`; and the errors of `source`
+   * @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`, `diskFailed`, `blobUnavailable`; the errors of `source`
    */
   async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions): Promise<Stored> {
     const { size } = options;
@@ -64,6 +64,8 @@ export class BlobPuts {
     const key = formatName(name);
     const first = this.#putting.running(key);
     if (first !== undefined) await withTimeout(Promise.allSettled([first]), this.#limits.sharedPutMs);
+    // An old blob could be evicted during the comparison. It is kept for the caller only once the bytes are verified.
+    await this.#stored.use([name], 'stored');
     const row = await this.#stored.findIntact(name);
     const bytes = row === null ? source : await compareUpload(name, source, this.#stored.storedBytes(name, row));
     if (bytes === null) return (await this.#useExisting(name, options)) ?? throwRemoved(name);
@@ -99,6 +101,8 @@ export class BlobPuts {
     { path, size }: { readonly path: string; readonly size: number },
     options: Omit<PutOptions, 'size'>,
   ): Promise<Stored> {
+    // An old blob could be evicted while its file is replaced.
+    await this.#stored.use([name], 'stored', options);
     const row = await this.#stored.findIntact(name);
     const isDamaged = row !== null && (await this.#stored.sizeOnDisk(name, row)) !== size;
     if (isDamaged) await this.#stored.setAside(name);
@@ -193,7 +197,7 @@ export class BlobPuts {
     add: (lastUse: number) => Promise<void>,
   ): Promise<Stored> {
     const isNew = await this.#locks.run(name, async () => {
-      const [row] = await this.#stored.useLocked([name], options);
+      const [row] = await this.#stored.useLocked([name], 'stored', options);
       if (row !== null) return false;
       await add(this.#stored.lastUseFor(options));
       return true;
@@ -204,7 +208,7 @@ export class BlobPuts {
 
   /** Null when the blob was removed in the meantime. */
   async #useExisting(name: BlobName, options: PutOptions): Promise<Stored | null> {
-    const [row = null] = await this.#stored.use([name], options);
+    const [row = null] = await this.#stored.use([name], 'stored', options);
     if (row === null) return null;
     if (options.acknowledge !== 'written') await this.makeDurable([name]);
     return { size: row.size, existed: true };
@@ -221,8 +225,9 @@ export class BlobPuts {
   }
 }
 
+/** A job whose output is affected stores it again. */
 function throwRemoved(name: BlobName): never {
-  throw new Rejection('conflict', `the blob ${formatName(name)} was removed during this request; try again`);
+  throw new Fault('blobUnavailable', `the blob ${formatName(name)} was removed during this request; try again`);
 }
 
 export interface UnsyncedOptions {

@@ -196,7 +196,7 @@ export class LocalStore {
   /** Like `sizes`, and records a use of each blob that is present, because the caller relies on them. */
   async useAll(names: readonly BlobName[], acknowledge: Acknowledge): Promise<readonly (number | null)[]> {
     await this.#stored.recheckAfterLoss(names);
-    const rows = await this.#stored.use(names);
+    const rows = await this.#stored.use(names, 'reported');
     if (acknowledge === 'durable') await this.#puts.makeDurable(names.filter((_, at) => rows[at] !== null));
     return rows.map((row) => row?.size ?? null);
   }
@@ -206,7 +206,7 @@ export class LocalStore {
    * or larger than `shortBytes`. The results may share buffers, and the caller limits their sum.
    */
   async readMany(names: readonly WantedBlob[]): Promise<readonly (Uint8Array | null)[]> {
-    const rows = await this.#stored.use(names);
+    const rows = await this.#stored.use(names, 'read');
     const wanted = names.map((name, at) => (isWanted(name, rows[at]?.size ?? null) ? (rows[at] ?? null) : null));
     return await this.#stored.readMany(names, wanted);
   }
@@ -256,7 +256,7 @@ export class LocalStore {
 
   /** Like `open`, but returns null instead of throwing `notFound`. */
   async openIfHere(name: BlobName, range: ByteRange): Promise<OpenBlob | null> {
-    const [row = null] = await this.#stored.use([name]);
+    const [row = null] = await this.#stored.use([name], 'read');
     if (row === null || !(await this.#stored.isInPlace(name, row))) return null;
     const { size } = row;
     const { start, end } = clampRange(range, size);
@@ -276,9 +276,9 @@ export class LocalStore {
     return this.#stored.bytesOf(name, row);
   }
 
-  /** Records a use now, or until `keepUntil` for the project. @returns false when the blob is absent */
+  /** Counts as storing the blob again. @returns false when the blob is absent */
   async use(name: BlobName, keepUntil: number | null, project?: string): Promise<boolean> {
-    const [row] = await this.#stored.use([name], { keepUntil, project });
+    const [row] = await this.#stored.use([name], 'stored', { keepUntil, project });
     return row !== null;
   }
 
@@ -295,7 +295,7 @@ export class LocalStore {
     });
   }
 
-  /** @returns false when the blob is absent, or a client or another node has just come to rely on it */
+  /** @returns false when the blob is absent, another node relies on it, or a running eviction must spare it */
   async remove(name: BlobName): Promise<boolean> {
     return await this.#locks.run(name, async () => {
       const row = await this.index.row(name);

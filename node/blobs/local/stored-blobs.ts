@@ -25,6 +25,13 @@ export interface StoredBlobsDependencies {
 
 type Keeping = Pick<PutOptions, 'keepUntil' | 'project'>;
 
+/**
+ * A blob that is `stored` again, or `reported` as present to a client, is spared by an eviction in progress. One that is
+ * only `read` is not, or readers could keep a full store from accepting anything.
+ */
+type UseKind = 'read' | 'reported' | 'stored';
+
+const UNKEPT: Keeping = { keepUntil: null };
 const NOTHING: Uint8Array = new Uint8Array();
 const CHECKS_AT_ONCE = 16;
 
@@ -43,8 +50,7 @@ export class StoredBlobs {
   /** Until the folders are checked, there may be blobs that the index does not contain. */
   #checked = false;
   #damaged = 0;
-  /** The number of evictions that have ended. */
-  #evictions = 0;
+  #endedEvictions = 0;
   #usedDuringEviction: Set<string> | null = null;
   /** Milliseconds since the epoch. */
   #lastLoss = Number.NEGATIVE_INFINITY;
@@ -70,35 +76,36 @@ export class StoredBlobs {
   }
 
   /** Records a use now, or until `keepUntil` for the project. @returns the rows, null for each blob that is absent */
-  async use(names: readonly BlobName[], keeping: Keeping = { keepUntil: null }): Promise<readonly (BlobRow | null)[]> {
+  async use(names: readonly BlobName[], kind: UseKind, keeping = UNKEPT): Promise<readonly (BlobRow | null)[]> {
     const { usesAtOnce } = this.#limits;
-    const evictions = this.#evictions;
+    const endedBefore = this.#endedEvictions;
     const rows = [...(await this.rows(names))];
     const lastUse = this.lastUseFor(keeping);
-    const mayBeEvicted = this.#usedDuringEviction !== null || this.#evictions !== evictions;
-    const open = names.flatMap((name, at) => {
-      const row = rows[at] ?? null;
-      return row !== null && (mayBeEvicted || !this.#isRecorded(row, lastUse)) ? { name, at } : [];
-    });
+    // An eviction that has ended meanwhile may have removed blobs after their rows were read.
+    const mayBeEvicted = this.#usedDuringEviction !== null || this.#endedEvictions !== endedBefore;
+    const needsLock = (row: BlobRow): boolean =>
+      (kind !== 'read' && mayBeEvicted) || !this.#isRecorded(row, kind, lastUse);
+    const open = names.flatMap((name, at) => (rows[at] && needsLock(rows[at]) ? { name, at } : []));
     for (let from = 0; from < open.length; from += usesAtOnce) {
       const some = open.slice(from, from + usesAtOnce);
       const locked = some.map(({ name }) => name);
-      const found = await this.#locks.runAll(locked, () => this.useLocked(locked, keeping));
+      const found = await this.#locks.runAll(locked, () => this.useLocked(locked, kind, keeping));
       for (const [position, { at }] of some.entries()) rows[at] = found[position] ?? null;
     }
     return rows;
   }
 
   /** Like `use`, for a caller that holds the locks of the names. */
-  async useLocked(names: readonly BlobName[], keeping: Keeping): Promise<readonly (BlobRow | null)[]> {
+  async useLocked(names: readonly BlobName[], kind: UseKind, keeping: Keeping): Promise<readonly (BlobRow | null)[]> {
     const lastUse = this.lastUseFor(keeping);
     const rows = await this.#index.rows(names);
     const changes = names.flatMap((name, at) => {
       const before = rows[at] ?? null;
-      return before === null || this.#isRecorded(before, lastUse) ? [] : { name, before, row: { ...before, lastUse } };
+      if (before === null || this.#isRecorded(before, kind, lastUse)) return [];
+      return { name, before, row: { ...before, lastUse } };
     });
     if (changes.length > 0) await this.#index.setAll(changes, { project: keeping.project, sync: false });
-    for (const name of names) this.#usedDuringEviction?.add(formatName(name));
+    if (kind !== 'read') for (const name of names) this.#usedDuringEviction?.add(formatName(name));
     return rows;
   }
 
@@ -108,8 +115,8 @@ export class StoredBlobs {
   }
 
   /**
-   * Runs one eviction at a time. It waits for other members between choosing a blob and removing it, and a job may store
-   * the same blob meanwhile. The index cannot show that, because it does not record every use.
+   * An eviction waits for other members between choosing a blob and removing it, and a client may come to rely on that
+   * blob meanwhile. The index cannot show that, because it does not record every use. The lock of `Space` must be held.
    */
   async duringEviction<Result>(evict: () => Promise<Result>): Promise<Result> {
     assert(this.#usedDuringEviction === null, 'evictions do not overlap');
@@ -118,7 +125,7 @@ export class StoredBlobs {
       return await evict();
     } finally {
       this.#usedDuringEviction = null;
-      this.#evictions += 1;
+      this.#endedEvictions += 1;
     }
   }
 
@@ -176,8 +183,8 @@ export class StoredBlobs {
   }
 
   /** Whether the row need not be written again for this use, in milliseconds since the epoch. */
-  #isRecorded(row: BlobRow, use: number): boolean {
-    return use - row.lastUse < this.#limits.touchEveryMs;
+  #isRecorded(row: BlobRow, kind: UseKind, use: number): boolean {
+    return kind === 'stored' ? use <= row.lastUse : use - row.lastUse < this.#limits.touchEveryMs;
   }
 
   bytesOf(name: BlobName, row: BlobRow): AsyncIterable<Uint8Array<ArrayBuffer>> {

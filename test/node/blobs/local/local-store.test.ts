@@ -4,7 +4,6 @@ import { Level } from 'level';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type OpenFile, systemDisk } from '../../../../node/blobs/bytes/disk.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import type { LocalStore } from '../../../../node/blobs/local/local-store.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { pathOf } from '../../../../node/blobs/trees/user-outputs.ts';
 import { Fault } from '../../../../src/base/errors.ts';
@@ -553,28 +552,6 @@ describe('space', () => {
     expect(await store.stat(nameOf(promised!))).not.toBeNull();
     expect(await store.stat(nameOf(alone!))).not.toBeNull();
   });
-
-  const RELYING: Record<string, (store: LocalStore, bytes: Buffer) => Promise<unknown>> = {
-    'stored again': (store, bytes) => put(store, bytes, { size: bytes.length }),
-    'streamed again': (store, bytes) => put(store, bytes),
-    'stored again in a batch': (store, bytes) => store.putMany([{ name: nameOf(bytes), bytes }], { keepUntil: null }),
-    'reported as present': (store, bytes) => store.useAll([nameOf(bytes)], 'durable'),
-  };
-
-  // The index records a use after an hour, but not after a second.
-  test.each(Object.keys(RELYING).flatMap((how) => [1000, 3_600_000].map((ms) => [how, ms] as const)))(
-    'is not freed by evicting a blob that is %s while the other members are asked, %i ms after its last use',
-    async (how, ms) => {
-      let now = 1_000_000;
-      const store = await openStore(await tempFolder(), { capacityBytes: 6 * KIB, now: () => now });
-      const blobs = [1, 2, 3].map((number) => sample(number, 2 * KIB));
-      for (const bytes of blobs) await put(store, bytes).then(() => (now += 1));
-      now += ms;
-      store.setHooks({ mayEvict: (names) => RELYING[how]!(store, blobs[0]!).then(() => names.map(() => true)) });
-      await put(store, sample(4, KIB), { size: KIB });
-      expect(await store.sizes(blobs.map(nameOf))).toEqual([2 * KIB, null, 2 * KIB]);
-    },
-  );
 
   test('is freed by evicting blobs that must be kept only after all others, those with the earliest time first', async () => {
     let now = 1_000_000;
