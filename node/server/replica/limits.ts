@@ -16,7 +16,7 @@ export const REPLICA_LIMITS = {
   /** Entries applied in the heap and not yet written to the state's database. */
   unwrittenEntries: 4096,
   unwrittenBytes: 16 * 1024 * 1024,
-  /** The log is compacted when this much was added since the last compaction. */
+  /** The log is compacted when it has this much, including what the last compaction kept. */
   compactEntries: 10_000,
   compactBytes: 64 * 1024 * 1024,
   /** A compaction keeps this many entries for slow followers. */

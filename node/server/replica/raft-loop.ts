@@ -51,7 +51,7 @@ export class RaftLoop {
   readonly #clock: TickClock;
   /** Null when reads do not depend on a lease. */
   readonly #watch: TickWatch | null;
-  #persisting: { readonly since: number; reportAt: number }[] = [];
+  #persisting: { readonly since: number; reportedAt: number | null }[] = [];
   #requests = 0;
   #restoring: Index | null = null;
   #stopped = false;
@@ -155,17 +155,16 @@ export class RaftLoop {
   #ticksUntilDiskIsSlow(): number {
     const oldest = this.#persisting[0];
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
-    return Math.floor((oldest.reportAt - this.#dependencies.runtime.now()) / this.#timing.tickMs);
+    const { electionMs, tickMs } = this.#timing;
+    return Math.floor(((oldest.reportedAt ?? oldest.since) + electionMs - this.#dependencies.runtime.now()) / tickMs);
   }
 
   #watchDisk(now: number): void {
     const oldest = this.#persisting[0];
-    if (oldest === undefined || now < oldest.reportAt) return;
-    const { electionMs } = this.#timing;
-    if (oldest.reportAt === oldest.since + electionMs) {
+    if (oldest === undefined || now - (oldest.reportedAt ?? oldest.since) < this.#timing.electionMs) return;
+    if (oldest.reportedAt === null)
       this.#dependencies.logger.warn({ ms: Math.round(now - oldest.since) }, 'the disk is slow to sync the log');
-    }
-    oldest.reportAt = now + electionMs;
+    oldest.reportedAt = now;
     this.step({ kind: 'diskStalled' });
   }
 
@@ -204,8 +203,7 @@ export class RaftLoop {
   }
 
   async #persist(request: PersistRequest, restore: SnapshotMeta | null): Promise<void> {
-    const since = this.#dependencies.runtime.now();
-    const running = { since, reportAt: since + this.#timing.electionMs };
+    const running = { since: this.#dependencies.runtime.now(), reportedAt: null };
     this.#persisting.push(running);
     try {
       await this.#dependencies.log.persist(request);
