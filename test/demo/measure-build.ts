@@ -1,4 +1,5 @@
 import { readdir, readFile } from 'node:fs/promises';
+import { untilIdle } from '../bench/support/machine.ts';
 import { processorTimeOf } from '../bench/support/processor-time.ts';
 import type { NodeProcess } from '../support/nodes/node-process.ts';
 
@@ -20,6 +21,7 @@ const THREADS: Readonly<Record<string, string>> = {
 
 /** Times a build, and accounts for all processors of the machine meanwhile. Linux only. */
 export async function measureBuild(nodes: readonly NodeProcess[], build: () => Promise<void>): Promise<BuildTime> {
+  await untilIdle();
   const before = await readUsage(nodes);
   const startedAt = performance.now();
   await build();

@@ -24,6 +24,8 @@ import { Semaphore } from '../../../src/async/semaphore.ts';
 
 const NODES = 3;
 const UNSYNCED_BYTES_MAX = 256 * 1024;
+/** The answer has been sent by then. */
+const REMOVE_AFTER_MS = 100;
 const FRAME_HEADER_BYTES = 5;
 const STATUS = { ok: 0, notFound: 5, internal: 13 };
 
@@ -78,7 +80,7 @@ async function execute({ actionDigest }: api.ExecuteRequest): Promise<api.Execut
       .map(async (path) => ({ path, isExecutable: true, digest: await store(readFileSync(join(cwd, path))) })),
   );
   await syncTo(logs, Buffer.from(cwd));
-  setImmediate(() => rmSync(cwd, { recursive: true }));
+  setTimeout(() => rmSync(cwd, { recursive: true }), REMOVE_AFTER_MS);
   return create(api.ExecuteResponseSchema, { result: { outputFiles, stdoutRaw: stdout } });
 }
 

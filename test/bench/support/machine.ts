@@ -24,6 +24,7 @@ export async function untilIdle(): Promise<void> {
     await sleep(IDLE.checkMs);
     if (idleMs() - before >= IDLE.checkMs * (1 - IDLE.busyPartMax)) return;
   }
+  console.error('the machine is not idle, so the next figure is unreliable');
 }
 
 /** The median of appending 4 KiB and waiting for the disk, where the clusters keep their data. */

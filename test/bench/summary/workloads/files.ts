@@ -28,8 +28,8 @@ export function makeSmallFiles(folder: string, count: number, round: number): vo
 
 /** Waits until earlier work has ended and its files are on the disk. */
 export async function settle(): Promise<void> {
-  await promisify(execFile)('sync');
   await untilIdle();
+  await promisify(execFile)('sync');
 }
 
 export async function secondsWhenSettled(work: () => Promise<unknown>): Promise<number> {
