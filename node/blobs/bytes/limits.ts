@@ -136,8 +136,8 @@ export const BLOB_LIMITS = {
    */
   foundMs: 60_000,
   /**
-   * A blob that was reported as present to another member is kept for this long, since that member may remove its own
-   * copy.
+   * A blob that was reported as present to another member is not removed as a surplus copy for this long, since that
+   * member may remove its own.
    */
   keepMs: 15 * 60_000,
 

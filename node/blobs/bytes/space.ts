@@ -82,9 +82,13 @@ export class Space {
     return (this.#bytes ??= Math.min(this.#options.capacityBytes, disk.roomNow(folder).total));
   }
 
-  /** Whether a new blob would fit only after an eviction. */
+  /**
+   * Whether there is hardly more room than an eviction leaves. Otherwise, other members would keep every blob that this
+   * one has just evicted, because it seems to lack a copy.
+   */
   get isFull(): boolean {
-    return this.#missing(this.#options.limits.spaceStepBytes) > 0;
+    const { capacityBytes, limits } = this.#options;
+    return this.#missing(Math.max(limits.spaceStepBytes, 2 * limits.evictedPart * capacityBytes)) > 0;
   }
 
   /**

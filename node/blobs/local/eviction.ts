@@ -176,7 +176,7 @@ function takeEnough(blobs: UsedBlob[], bytes: number): readonly UsedBlob[] {
   return blobs.splice(0, last === -1 ? blobs.length : last + 1);
 }
 
-/** Blobs that other nodes rely on, each until some time. */
+/** Blobs that are not removed as surplus copies until some time, because other nodes rely on them. */
 export class Pins {
   readonly #now: () => number;
   /** Name to the time in milliseconds until which the blob stays, oldest pin first. */

@@ -110,7 +110,7 @@ export class LocalStore {
         },
         quotas: () => this.#hooks.quotas(),
         mayEvict: (names) => this.#hooks.mayEvict(names),
-        remove: (name) => this.remove(name),
+        remove: (name) => this.#removeUnless(name, () => this.#stored.wasUsedDuringEviction(name)),
       },
       limits,
     );
@@ -283,7 +283,8 @@ export class LocalStore {
   }
 
   /**
-   * Checks the disk, and keeps the blob for `forMs`, because the caller may remove its own copy.
+   * Checks the disk, and keeps `remove` from taking the blob for `forMs`, because the caller may remove its own copy. It
+   * can still be evicted: many new blobs are pinned, and they would fill a busy store.
    * @returns whether the blob is present
    */
   async pin(name: BlobName, forMs: number): Promise<boolean> {
@@ -295,11 +296,15 @@ export class LocalStore {
     });
   }
 
-  /** @returns false when the blob is absent, another node relies on it, or a running eviction must spare it */
+  /** Removes a copy that this node need not hold. @returns false when it is absent or pinned */
   async remove(name: BlobName): Promise<boolean> {
+    return await this.#removeUnless(name, () => this.#pins.has(name));
+  }
+
+  async #removeUnless(name: BlobName, mustStay: () => boolean): Promise<boolean> {
     return await this.#locks.run(name, async () => {
       const row = await this.index.row(name);
-      if (row === null || this.#pins.has(name) || this.#stored.wasUsedDuringEviction(name)) return false;
+      if (row === null || mustStay()) return false;
       // The row goes first, so that the index never lists a blob without bytes.
       await this.index.remove(name, row);
       if (hasFile(row)) await this.#files.remove(name);

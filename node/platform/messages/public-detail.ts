@@ -5,7 +5,7 @@ import type { Fault, FaultCode } from '../../../src/base/errors.ts';
  * this text instead.
  */
 const HIDDEN_DETAIL: Partial<Record<FaultCode, string>> = {
-  diskFull: 'the disk of this node is full',
+  diskFull: 'the disk of this node, or its space for blobs (--blob-space), is full',
   diskFailed: 'the disk of this node failed',
   corrupt: 'this node found damaged data',
 };

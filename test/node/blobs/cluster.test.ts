@@ -432,6 +432,15 @@ test('full stores evict for both copies of a new blob', async () => {
   expect(await cluster.holders(nameOf(blobs[3]!))).toHaveLength(2);
 });
 
+test('full stores evict the same oldest blobs, although each has room after its eviction', async () => {
+  const limits = { spaceStepBytes: 1024, evictedPart: 1 / 8 };
+  const cluster = await BlobCluster.start(2, { capacityBytes: 32 * 16_384, limits });
+  const blobs = Array.from({ length: 80 }, (_, number) => sample(number, 16_384));
+  for (const bytes of blobs) await put(cluster.nodes[0]!, bytes);
+  const copies = await Array.fromAsync(blobs, async (bytes) => (await cluster.holders(nameOf(bytes))).length);
+  expect([copies.slice(0, 40), copies.slice(-20)]).toEqual([Array(40).fill(0), Array(20).fill(2)]);
+});
+
 test('a full store keeps a blob whose other holder cannot confirm its copy', async () => {
   const cluster = await BlobCluster.start(3, { copies: 3, capacityBytes: 5 * MIB, limits: { goneAfterMs: 3_600_000 } });
   const [first, away] = cluster.nodes as [Node, Node];

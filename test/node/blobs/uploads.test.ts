@@ -193,7 +193,7 @@ test('the bytes of uploads count as space of blobs until they are dropped', asyn
   const other = sample(2, 100_001);
   await expect(put(store, other)).rejects.toMatchObject({ code: 'diskFull' });
   await put(store, other.subarray(1));
-  await store.pin(nameOf(other.subarray(1)), 3_600_000);
+  store.setHooks({ mayEvict: async () => [] });
   await expect(uploads.append(id, null, chunksOf(other))).rejects.toMatchObject({ code: 'diskFull' });
   expect(await uploads.size(id)).toBe(BYTES.length);
   await uploads.drop(id);

@@ -71,7 +71,7 @@ export class SimStore implements Pick<LocalStore, Reading | Changing> {
     };
     const needed = { mark: async () => true, has: isNeeded, forgetStale: () => false };
     this.#eviction = new Eviction(
-      { index: this.index, needed, quotas: () => new Map(), mayEvict, remove: (name) => this.remove(name), now },
+      { index: this.index, needed, quotas: () => new Map(), mayEvict, remove: (name) => this.#remove(name), now },
       world.profile.limits,
     );
   }
@@ -145,10 +145,14 @@ export class SimStore implements Pick<LocalStore, Reading | Changing> {
     return true;
   }
 
-  /** It takes effect at once, because the real store locks the blob. */
   remove(name: BlobName): Promise<boolean> {
+    return this.#pins.has(name) ? this.#io(() => false) : this.#remove(name);
+  }
+
+  /** It takes effect at once, because the real store locks the blob. */
+  #remove(name: BlobName): Promise<boolean> {
     const { world, disk, process, onRemoved } = this.#parts;
-    const isRemoved = process.life === 'up' && !this.#pins.has(name) && this.#blobs.delete(name.hash);
+    const isRemoved = process.life === 'up' && this.#blobs.delete(name.hash);
     if (isRemoved) {
       world.trace.note(`${disk.id} removes ${labelOf(name)}`);
       world.tally.add('copies removed');

@@ -528,11 +528,11 @@ describe('space', () => {
     expect(store.eviction.evicted).toBe(2);
   });
 
-  test('is never freed by evicting blobs that are needed, promised, or without other copies', async () => {
+  test('is never freed by evicting blobs that are needed or without other copies', async () => {
     let now = 1_000_000;
-    const store = await openStore(await tempFolder(), { capacityBytes: 6 * KIB, now: () => now });
-    const [needed, promised, alone] = [1, 2, 3].map((number) => sample(number, 2 * KIB));
-    for (const bytes of [needed!, promised!, alone!]) await put(store, bytes);
+    const store = await openStore(await tempFolder(), { capacityBytes: 4 * KIB, now: () => now });
+    const [needed, alone] = [1, 2].map((number) => sample(number, 2 * KIB));
+    for (const bytes of [needed!, alone!]) await put(store, bytes);
     let isNeeded = true;
     store.setHooks({
       needed: {
@@ -542,15 +542,22 @@ describe('space', () => {
       },
       mayEvict: async (names) => names.map(({ hash }) => hash !== nameOf(alone!).hash),
     });
-    expect(await store.pin(nameOf(promised!), 60_000)).toBe(true);
     await expect(put(store, sample(5, KIB))).rejects.toMatchObject({ code: 'diskFull' });
-    expect(store.index.blobs).toBe(3);
+    expect(store.index.blobs).toBe(2);
     isNeeded = false;
     now += 6000;
     await put(store, sample(5, KIB));
     expect(await store.stat(nameOf(needed!))).toBeNull();
-    expect(await store.stat(nameOf(promised!))).not.toBeNull();
     expect(await store.stat(nameOf(alone!))).not.toBeNull();
+  });
+
+  test('is freed by evicting a pinned blob, which is not removed as a surplus copy', async () => {
+    const store = await openStore(await tempFolder(), { capacityBytes: 2 * KIB });
+    const pinned = sample(1, 2 * KIB);
+    await put(store, pinned);
+    expect([await store.pin(nameOf(pinned), 60_000), await store.remove(nameOf(pinned))]).toEqual([true, false]);
+    await put(store, sample(2, KIB));
+    expect(await store.stat(nameOf(pinned))).toBeNull();
   });
 
   test('is freed by evicting blobs that must be kept only after all others, those with the earliest time first', async () => {
