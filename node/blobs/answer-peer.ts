@@ -182,7 +182,9 @@ export class PeerAnswers {
     // A member that asks without sizes removes its own copy if this node has one.
     const isHidden = leaving && request.sizes === undefined;
     const holdings = Uint8Array.from(found, (holding) => HOLDINGS.indexOf(isHidden ? 'none' : holding));
-    return BULK.encodeAnswer('have', { holdings, leaving, leastCopies, disagrees });
+    // Looking at the disk costs a system call, which only an eviction needs.
+    const nearlyFull = request.sizes === undefined && !leaving && this.#local.space.isNearlyFull;
+    return BULK.encodeAnswer('have', { holdings, leaving, leastCopies, disagrees, nearlyFull });
   }
 
   async #holdings({

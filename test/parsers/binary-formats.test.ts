@@ -283,7 +283,15 @@ describeParsers([
   },
   {
     name: 'holdings of blobs',
-    samples: [BULK.encodeAnswer('have', { holdings: Buffer.of(0), disagrees: false, leaving: false, leastCopies: 2 })],
+    samples: [
+      BULK.encodeAnswer('have', {
+        holdings: Buffer.of(0),
+        disagrees: false,
+        nearlyFull: false,
+        leaving: false,
+        leastCopies: 2,
+      }),
+    ],
     parse: (bytes) => BULK.decodeAnswer('have', bytes),
   },
   {

@@ -130,10 +130,7 @@ export const BLOB_LIMITS = {
   /** An action that is executed within this time after a cache miss is not looked up at other members again. */
   missMs: 2000,
   misses: 10_000,
-  /**
-   * A blob that was reported as present to a client is kept for this long, so that the client can submit the job that
-   * needs it.
-   */
+  /** A blob that was reported as present to a leaving member is not removed as a surplus copy for this long. */
   foundMs: 60_000,
   /**
    * A blob that was reported as present to another member is not removed as a surplus copy for this long, since that

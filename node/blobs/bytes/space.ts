@@ -82,13 +82,15 @@ export class Space {
     return (this.#bytes ??= Math.min(this.#options.capacityBytes, disk.roomNow(folder).total));
   }
 
-  /**
-   * Whether there is hardly more room than an eviction leaves. Otherwise, other members would keep every blob that this
-   * one has just evicted, because it seems to lack a copy.
-   */
+  /** Whether a new blob would fit into the capacity only after an eviction. */
   get isFull(): boolean {
-    const { capacityBytes, limits } = this.#options;
-    return this.#missing(Math.max(limits.spaceStepBytes, 2 * limits.evictedPart * capacityBytes)) > 0;
+    return this.#missing(this.#options.limits.spaceStepBytes) > 0;
+  }
+
+  /** Whether the capacity or the disk has hardly more room than an eviction leaves. */
+  get isNearlyFull(): boolean {
+    const { spaceStepBytes, evictedPart } = this.#options.limits;
+    return !this.#hasRoom(Math.max(spaceStepBytes, 2 * evictedPart * this.bytes));
   }
 
   /**

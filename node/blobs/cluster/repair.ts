@@ -314,7 +314,7 @@ export class Repair {
     const answers = new Map<NodeId, Map<BlobName, Holding>>();
     const asking = [...names].map(async ([id, asked]) => {
       try {
-        const found = await peers.have(id, asked, keepMs);
+        const { found } = await peers.have(id, asked, keepMs);
         answers.set(id, new Map(asked.map((name, at) => [name, found[at] ?? 'none'])));
       } catch (error) {
         logger.debug({ at: id, err: error }, 'a member did not report which blobs it has');
@@ -394,27 +394,23 @@ export class Repair {
     await Promise.all(removals);
   }
 
-  /** Whether each blob may be evicted: each other member that should hold it has a copy or no room for one. */
+  /**
+   * Whether each blob may be evicted: each other member that should hold it has a copy, or is nearly full. That member has
+   * probably just evicted the same old blobs, and keeping them here would fill the store with single copies.
+   */
   async mayEvict(names: readonly BlobName[]): Promise<readonly boolean[]> {
     const { self, holders, peers } = this.#dependencies;
     const all = holders.all();
     const wanted = names.map((name) => wantedHolders(name, all, this.#options.copies).filter((id) => id !== self));
-    const asked = [...new Set(wanted.flat())];
-    const answers = new Map(
-      await Promise.all(
-        asked.map(async (id) => {
-          const theirs = names.filter((_, at) => wanted[at]?.includes(id));
-          const found = await peers.have(id, theirs, 0).catch(() => []);
-          return [id, new Map(theirs.map((name, at) => [name, found[at] ?? null]))] as const;
-        }),
-      ),
-    );
-    return names.map((name, at) =>
-      (wanted[at] ?? []).every((id) => {
-        const holding = answers.get(id)?.get(name) ?? null;
-        return holding === 'here' || holding === 'full';
-      }),
-    );
+    const staying = new Set<BlobName>();
+    const asking = [...new Set(wanted.flat())].map(async (id) => {
+      const theirs = names.filter((_, at) => wanted[at]?.includes(id));
+      const answer = await peers.have(id, theirs, 0).catch(() => null);
+      if (answer?.nearlyFull === true) return;
+      for (const [at, name] of theirs.entries()) if ((answer?.found[at] ?? 'none') === 'none') staying.add(name);
+    });
+    await Promise.all(asking);
+    return names.map((name) => !staying.has(name));
   }
 
   /** @returns whether no lost blob is left that could be restored */

@@ -27,7 +27,7 @@ const ANYONE: Victims = { has: () => true, lose: () => {} };
  * Frees space: least recently used blobs first, then those that should be kept until some time, as `KeptShares` divides
  * the loss among projects. The newest uploads outlast those, up to `freshPart` of the store, or a store full of outputs
  * would lose each input before its job arrives. Never evicts blobs that are needed, nor blobs that lack a copy on another
- * member which has room for one.
+ * member which is far from full.
  */
 export class Eviction {
   readonly #dependencies: EvictionDependencies;

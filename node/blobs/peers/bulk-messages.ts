@@ -69,6 +69,8 @@ const have = defineCall(
     holdings: bytes,
     /** It knows of a member or a store that is not in the view of the request. */
     disagrees: z.boolean().default(false),
+    /** It may have evicted the blobs that it lacks. Only set for a request without `sizes`. */
+    nearlyFull: z.boolean().default(false),
   }),
 );
 

@@ -38,9 +38,10 @@ export interface Holdings extends HolderReport {
   readonly found: readonly Holding[];
   /** As in the answer to `have`. */
   readonly disagrees?: boolean;
+  readonly nearlyFull?: boolean;
 }
 
-export type Held = Pick<Holdings, 'found' | 'leaving'>;
+export type Held = Pick<Holdings, 'found' | 'leaving' | 'nearlyFull'>;
 
 const NEVER = new AbortController().signal;
 /** Blobs of a batch that are given at a time when each needs a request. */
@@ -121,9 +122,9 @@ export class Peers {
     return { size: BLOB_HEAD.decode(first.value).size, stream: rest(chunks, close), close };
   }
 
-  /** In the order of the names. @param keepMs how long the member must keep the blobs that it has */
-  async have(at: NodeId, names: readonly BlobName[], keepMs: number): Promise<readonly Holding[]> {
-    return (await this.#ask(at, names, (some) => ({ kind: 'have', names: some.map(formatName), keepMs }))).found;
+  /** @param keepMs how long the member must pin the blobs that it has */
+  async have(at: NodeId, names: readonly BlobName[], keepMs: number): Promise<Held> {
+    return await this.#ask(at, names, (some) => ({ kind: 'have', names: some.map(formatName), keepMs }));
   }
 
   /** What the member says about itself, about this view, and about a few blobs even if it is leaving. */
@@ -154,14 +155,15 @@ export class Peers {
     requestFor: (some: readonly Name[]) => Parameters<typeof BULK.encode>[0],
   ): Promise<Held> {
     const found: Holding[] = [];
-    let leaving = false;
+    let [leaving, nearlyFull] = [false, false];
     for (let from = 0; from < names.length; from += NAMES_MAX) {
       const some = names.slice(from, from + NAMES_MAX);
       const answer = await this.#holdings(at, BULK.encode(requestFor(some)));
       found.push(...some.map((_, position) => answer.found[position] ?? 'none'));
       leaving ||= answer.leaving;
+      nearlyFull ||= answer.nearlyFull === true;
     }
-    return { found, leaving };
+    return { found, leaving, nearlyFull };
   }
 
   async #holdings(at: NodeId, request: Uint8Array): Promise<Holdings> {

@@ -37,7 +37,7 @@ export class SimStore implements Pick<LocalStore, Reading | Changing> {
     BlobIndex,
     'storeId' | 'blobs' | 'bytes' | 'rows' | 'listAfter' | 'leastUsed' | 'projectOf' | 'note' | 'setNote'
   >;
-  readonly space: { readonly isFull: boolean };
+  readonly space: { readonly isFull: boolean; readonly isNearlyFull: boolean };
   readonly #parts: SimStoreDependencies;
   readonly #blobs: BlobDisk['blobs'];
   readonly #pins: Pins;
@@ -49,7 +49,14 @@ export class SimStore implements Pick<LocalStore, Reading | Changing> {
     this.#parts = dependencies;
     this.#blobs = disk.blobs;
     this.#pins = new Pins(now);
-    this.space = disk;
+    this.space = {
+      get isFull() {
+        return disk.isFull;
+      },
+      get isNearlyFull() {
+        return disk.isFull;
+      },
+    };
     this.index = {
       storeId: disk.id,
       get blobs() {

@@ -65,3 +65,19 @@ test('the unfinished uploads of a team count together, until they end', async ()
   first.release();
   await space.reserve(30 * GIB, { project: 'a' });
 });
+
+test('a store is nearly full if its disk is, but still asks for the copies that fit', () => {
+  const { room, space } = spaceOn(10 * GIB);
+  expect([space.isNearlyFull, space.isFull]).toEqual([false, false]);
+  room.free = 2 * GIB;
+  expect([space.isNearlyFull, space.isFull]).toEqual([true, false]);
+});
+
+test('a store that has just evicted is nearly full, but still asks for the copies that fit', () => {
+  const disk = { ...systemDisk(new Semaphore(1)), roomNow: () => ({ free: 100 * GIB, total: 200 * GIB }) };
+  const space = new Space(
+    { disk, folder: '/', used: () => 63 * GIB, evict: async () => 0, expectShare: async () => {} },
+    { capacityBytes: 64 * GIB, limits: BLOB_LIMITS },
+  );
+  expect([space.isNearlyFull, space.isFull]).toEqual([true, false]);
+});

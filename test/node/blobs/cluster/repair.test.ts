@@ -16,7 +16,7 @@ function startRepair() {
   vi.useFakeTimers();
   const holders = new Holders(Date.now, { self: SELF, store: 's', copies: 2, goneAfterMs: 100 });
   const count = new CopyCount();
-  const have = vi.fn(async (_at: NodeId, _names: unknown, _keepMs: number) => ['here']);
+  const have = vi.fn(async (_at: NodeId, _names: unknown, _keepMs: number) => ({ found: ['here'] }));
   const remove = vi.fn(async () => false);
   const index = { listAfter: async (after: unknown) => (after === null ? [BLOB] : []), rows: async () => [] };
   const fakes = { local: { index, remove }, peers: { have } } as unknown as RepairDependencies;
@@ -46,7 +46,7 @@ test.each([
   const { have, remove, setMembers } = startRepair();
   have.mockImplementation(async (_at, _names, keepMs) => {
     if (keepMs > 0) setMembers(...members);
-    return ['here'];
+    return { found: ['here'] };
   });
   await vi.advanceTimersByTimeAsync(BLOB_LIMITS.retryMs);
   expect(remove).toHaveBeenCalledTimes(removals);
