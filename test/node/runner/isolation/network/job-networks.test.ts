@@ -59,11 +59,13 @@ test('a network without a port for the job API leaves nothing open', async () =>
 });
 
 test('a network that cannot be created is blamed on the machine, unless the container of the job has started', async () => {
-  const { networks } = await setUp(Infinity, 'echo no tun device >&2; exit 1');
+  const folder = await tempFolder();
+  const script = `while [ -d ${folder} ] && [ ! -e ${folder}/fail ]; do sleep 0.01; done; echo no tun device >&2; exit 1`;
+  const { networks } = await setUp(Infinity, script);
   const network = networks.take({ reach: 'none', api: null });
   network.opened();
-  const folder = await tempFolder();
   expect(failureIn(folder, network)).toBe(null);
+  writeFileSync(join(folder, 'fail'), '');
   await until(() => network.problem() !== null);
   const reason = 'this machine could not create its network: no tun device';
   expect(failureIn(folder, network)).toMatchObject({ outcome: 'lost', causedBy: 'machine', reason });
