@@ -84,8 +84,9 @@ async function growthRows(run: BenchRun, workload: Workload): Promise<readonly R
   if (usual === undefined || large === undefined) return [];
   const memory = [`${formatNumber(large.peakMb)} MB`, `${formatNumber(large.peakMb / usual.peakMb, 1)} ×`];
   return figures.map((figure, position) => {
-    const [factor] = ratios(figure, large, usual);
-    const time = factor === undefined ? '' : `${formatNumber(isRate(figure) ? GROWTH / factor : factor, 1)} ×`;
+    const time = formatRatios(
+      ratios(figure, large, usual).map((factor) => (isRate(figure) ? GROWTH / factor : factor)),
+    );
     return [figure.title, value(figure, large), time, ...(position === 0 ? memory : ['', ''])];
   });
 }
@@ -128,9 +129,12 @@ function ratios(figure: Figure, above: Measured | undefined, below: Measured | u
   });
 }
 
-/** The median, with the lowest and the highest of the rounds. */
 function ratio(figure: Figure, above: Measured | undefined, below: Measured | undefined): string {
-  const all = ratios(figure, above, below);
+  return formatRatios(ratios(figure, above, below));
+}
+
+/** The median, with the lowest and the highest of the rounds. */
+function formatRatios(all: readonly number[]): string {
   if (all.length === 0) return '';
   const spread = ` (${formatNumber(Math.min(...all), 2)}–${formatNumber(Math.max(...all), 2)})`;
   return `${formatNumber(median(all), 2)} ×${all.length > 1 ? spread : ''}`;
