@@ -1,26 +1,18 @@
 import type { JobLimits } from '../access/grants.ts';
 import { Memo } from '../base/memo.ts';
+import { ownCopy } from '../base/own-copy.ts';
 import { type Job, NO_PAST } from './job.ts';
 import { confinePriority, planOf, sharePlan } from './plan.ts';
-import type { JobSpec } from './spec.ts';
 
 const submitters = new Memo<string>(1024);
 const allLimits = new Memo<JobLimits>(1024);
-
-/**
- * A copy of a spec that may stay in memory for long. The strings of a decoded message are slices that keep the whole
- * message alive. A copy through JSON has strings of its own, and loses nothing because a spec is JSON.
- */
-export function compactSpec(spec: JobSpec): JobSpec {
-  return JSON.parse(JSON.stringify(spec)) as JobSpec;
-}
 
 /**
  * Restores a job that was stored without its plan. Equal values are shared, so that a million jobs use little memory.
  * @throws as `planOf`
  */
 export function compactJob(stored: Job): Job {
-  const spec = compactSpec(stored.spec);
+  const spec = ownCopy(stored.spec);
   const { submittedBy, past, limits, priorityScope, precaution } = stored;
   const plan = precaution === undefined ? planOf(spec) : { ...planOf(spec), precaution };
   return {

@@ -3,7 +3,7 @@ import { Rejection } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
-import { compactSpec } from '../../jobs/compact-job.ts';
+import { ownCopy } from '../../base/own-copy.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import type { Job } from '../../jobs/job.ts';
 import { DEFAULT_NAME, type JobPlan, planOf, sharePlan } from '../../jobs/plan.ts';
@@ -39,7 +39,7 @@ export function planSubmission(
   const infeasible =
     spec.infeasible === 'refuse' ? (whyNoMachine(state, plan, now) ?? demandOverLimit(state, plan)) : null;
   if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);
-  return { spec: compactSpec(spec), plan };
+  return { spec: ownCopy(spec), plan };
 }
 
 /** The spec with the isolation that the job's queue sets for jobs that do not choose; or a refusal of what it chose. */

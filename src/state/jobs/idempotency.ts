@@ -1,6 +1,7 @@
 import { type Checked, isId, isNewJobId, positiveUpTo, shape, textOf } from '../../base/checks.ts';
 import { type GroupId, type JobId, lineId, type TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
+import { ownCopy } from '../../base/own-copy.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { type Caller, mayIn } from '../access/permissions.ts';
@@ -79,7 +80,7 @@ export function noteRequest(
   if (refusal !== null) return refusal;
   const key = idempotencyKey(state, by, idempotency.key);
   const record = { ...made, bodyHash: idempotency.bodyHash, expiresAt: now.at + LIMITS.idempotencyTtlMs };
-  changes.put(state.idempotency, key, { ...record, ...chargedTo(state, project) });
+  changes.put(state.idempotency, ownCopy(key), ownCopy({ ...record, ...chargedTo(state, project) }));
   return null;
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Job } from '../../../src/jobs/job.ts';
-import { compactSpec } from '../../../src/jobs/compact-job.ts';
+import { ownCopy } from '../../../src/base/own-copy.ts';
 import { planOf } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
@@ -39,7 +39,7 @@ describe('jobs in memory', () => {
       resources: { cpu: 0.1, custom: { license: 1e9 } },
       stdin: '\u0000\n"\\',
     };
-    expect(compactSpec(spec)).toEqual(spec);
-    expect(compactSpec(spec)).not.toBe(spec);
+    expect(ownCopy(spec)).toEqual(spec);
+    expect(ownCopy(spec)).not.toBe(spec);
   });
 });
