@@ -173,7 +173,9 @@ export function noteLine(changes: ChangeSet, given: BatchKey, by: KeyOwner, proj
   if (lines.length > 2 * MAX_GAPS) lines.splice(1, 2);
   // The key counts for the project of its first line.
   const charged = chargedTo(state, before?.project ?? project);
-  changes.put(state.idempotency, key, { batch: before?.batch ?? base, lines, expiresAt, ...charged });
+  const record = { batch: before?.batch ?? base, lines, expiresAt, ...charged };
+  if (before === null) changes.put(state.idempotency, ownCopy(key), ownCopy(record));
+  else changes.put(state.idempotency, key, record);
   return null;
 }
 
