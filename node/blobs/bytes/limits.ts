@@ -130,7 +130,7 @@ export const BLOB_LIMITS = {
   /** An action that is executed within this time after a cache miss is not looked up at other members again. */
   missMs: 2000,
   misses: 10_000,
-  /** A blob that was reported as present to a leaving member is not removed as a surplus copy for this long. */
+  /** Like `keepMs`, for a blob that was reported as present to a client or a leaving member. */
   foundMs: 60_000,
   /**
    * A blob that was reported as present to another member is not removed as a surplus copy for this long, since that
