@@ -1,6 +1,7 @@
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { attemptOutputs } from '../../src/api/views/attempt-outputs.ts';
 import type { OutputItem } from '../../src/api/views/views.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { CallOptions } from '../../src/client/http/calls.ts';
@@ -66,6 +67,16 @@ interface Destination extends CallOptions {
   readonly onWritten?: () => void;
   /** The path of the only file to write. */
   readonly only?: string | undefined;
+}
+
+/**
+ * Returns the number of files, folders and links to download.
+ * @throws Rejection if the job has not ended or its outputs were not kept, since an empty folder would be wrong then
+ */
+export async function expectOutputs({ client, id, query }: Outputs, call: CallOptions): Promise<number> {
+  const found = attemptOutputs(await client.jobs.get(id, call), query.attempt);
+  if (found.state !== 'known') throw found.rejection;
+  return found.outputs?.entries ?? 0;
 }
 
 export async function writeOutputs(

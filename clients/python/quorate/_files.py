@@ -15,7 +15,7 @@ from ._calls import call, pages, read_json
 from ._errors import ProtocolError, QuorateError
 from ._transport import Request, Transport, segment
 from ._trees import CHUNK_BYTES, Blob, blob_of, chunks_of, scan
-from .types import OutputEntry
+from .types import Job, OutputEntry
 
 SMALL_BLOB_BYTES = 256 * 1024
 BATCH_BYTES = 2 * 1024 * 1024
@@ -62,10 +62,15 @@ class Files:
         return self._transport.send(_output_request(job, path, attempt), HTTPResponse.read)
 
     def download(self, job: str, folder: str | os.PathLike[str], *, attempt: int | None = None) -> None:
-        """Creates a new folder with the output files of a job, completely or not at all."""
+        """Creates a new folder with the output files of a job, completely or not at all.
+
+        Raises QuorateError if the job has not ended, and ApiError `gone` if its outputs were not kept.
+        """
         target = Path(folder)
         if os.path.lexists(target):
             raise FileExistsError(f"{target} exists already")
+        if _is_pending(call(self._transport, "GET", f"/v1/jobs/{segment(job)}"), attempt):
+            raise QuorateError(f"job {job} has no outputs yet: it has not ended")
         items = list(self.outputs(job, attempt=attempt))
         with tempfile.TemporaryDirectory(prefix=".quorate-", dir=target.parent) as temporary:
             root = Path(temporary, "outputs")
@@ -84,6 +89,13 @@ class Files:
                 else:
                     self._transport.send(_output_request(job, item["path"], attempt), partial(_save, item, path))
             root.rename(target)
+
+
+def _is_pending(job: Job, attempt: int | None) -> bool:
+    """Whether there are no outputs, but may be some later."""
+    if attempt is not None:
+        return any(one["attempt"] == attempt and one["endedAt"] is None for one in job["attempts"])
+    return job["finalAt"] is None and not any(last["outputs"] for last in job["attempts"][-1:])
 
 
 def _output_request(job: str, path: str, attempt: int | None) -> Request:

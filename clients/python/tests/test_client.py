@@ -219,13 +219,16 @@ def test_reports_that_the_last_log_is_lost(node: FakeNode) -> None:
         list(Client(node.url).jobs.logs("a", follow=True))
 
 
+ENDED = response({"finalAt": "2026-01-01T00:00:00.000Z", "attempts": []})
+
+
 def output(path: str) -> dict[str, object]:
     return {"path": path, "kind": "file", "hash": hashlib.sha256(b"content").hexdigest()}
 
 
 def test_downloads_a_file_again_after_a_broken_connection(node: FakeNode, tmp_path: Path) -> None:
     listing = response({"items": [output("a")], "nextCursor": None})
-    node.responses = [listing, response(b"content")[:-2], response(b"content")]
+    node.responses = [ENDED, listing, response(b"content")[:-2], response(b"content")]
     Client(node.url, timeouts=PATIENT).files.download("a", tmp_path / "out")
     assert (tmp_path / "out/a").read_bytes() == b"content"
 
@@ -238,7 +241,8 @@ def test_leaves_nothing_of_a_bad_download(node: FakeNode, tmp_path: Path, case: 
         "absolute": [output(f"{tmp_path}/a")],
         "link": [{"path": "link", "kind": "symlink", "target": str(tmp_path)}, output("link/a")],
     }[case]
-    node.responses = [response({"items": items, "nextCursor": None}), response(b"content"), response(b"altered")]
+    listing = response({"items": items, "nextCursor": None})
+    node.responses = [ENDED, listing, response(b"content"), response(b"altered")]
     with pytest.raises(ProtocolError):
         Client(node.url).files.download("a", tmp_path / "out")
     assert list(tmp_path.iterdir()) == []

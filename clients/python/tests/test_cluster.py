@@ -77,6 +77,18 @@ def test_a_folder_returns_as_it_was_uploaded(client: Client, tmp_path: Path) -> 
     assert client.files.get(client.files.put(source / "sub/large")) == files["sub/large"]
 
 
+def test_does_not_download_an_empty_folder_instead_of_missing_outputs(client: Client, tmp_path: Path) -> None:
+    running = client.jobs.submit({"command": ["sleep", "600"], "outputs": ["a"]})["id"]
+    with pytest.raises(QuorateError, match="it has not ended"):
+        client.files.download(running, tmp_path / "out")
+    client.jobs.cancel(running)
+    clash = client.jobs.submit({"command": ["sh", "-c", 'touch a "$QUORATE_OUTPUTS/a"'], "outputs": ["a"]})["id"]
+    client.jobs.wait(clash)
+    with pytest.raises(ApiError, match=r"could not be kept.*\(gone\)"):
+        client.files.download(clash, tmp_path / "out")
+    assert not (tmp_path / "out").exists()
+
+
 def test_a_key_creates_one_job_and_a_wait_can_time_out(client: Client, dead_url: str) -> None:
     other = Client([dead_url, client.url], os.environ["QUORATE_TOKEN"])
     spec: JobSpec = {"command": ["true"], "constraints": ["os == none"]}

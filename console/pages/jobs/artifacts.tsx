@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import { attemptOutputs } from '../../../src/api/views/attempt-outputs.ts';
 import type { AttemptView, JobView, OutputItem } from '../../../src/api/views/views.ts';
 import { formatSize } from '../../../src/api/wording/format.ts';
 import { client } from '../../api/client.ts';
@@ -15,6 +16,14 @@ const PAGE_SIZE = 100;
 export function Artifacts({ job, attempt }: { readonly job: JobView; readonly attempt: number | undefined }): VNode {
   const shown = job.attempts.findLast((one) => attempt === undefined || one.attempt === attempt);
   if (shown?.outputs) return <Files id={job.id} attempt={shown} />;
+  const found = attemptOutputs(job, shown?.attempt);
+  if (found.state === 'notKept') {
+    return (
+      <Empty title="The artifacts were not kept">
+        <p>{found.rejection.message}</p>
+      </Empty>
+    );
+  }
   return (
     <Empty title={job.finalAt === null ? 'No artifacts yet' : 'No artifacts'}>
       <p>When a job ends, the cluster keeps the files that it names as its outputs:</p>

@@ -1,3 +1,4 @@
+import { OUTPUTS_NOT_KEPT } from '../../../src/api/views/attempt-outputs.ts';
 import { errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 
@@ -44,7 +45,7 @@ export function missingInputOf(reason: string): string | null {
  * keep their outcome.
  */
 export function endWithoutOutputs(error: unknown, end: AttemptEnd, runner: 'mayBePaused' | 'staysActive'): AttemptEnd {
-  const why = `its outputs could not be kept: ${errorMessage(error)}`;
+  const why = `${OUTPUTS_NOT_KEPT}: ${errorMessage(error)}`;
   const reason = end.reason === null ? why : `${end.reason}; ${why}`;
   const instead = isUnavailable(error) || (isMachineFault(error) && runner === 'mayBePaused') ? 'lost' : 'failed';
   return withCause({ ...end, outcome: end.outcome === 'succeeded' ? instead : end.outcome, reason }, error);

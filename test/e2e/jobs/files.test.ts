@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { downloadOutputs } from '../../../node/client/files.ts';
 import type { JobView, OutputItem, Problem } from '../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
@@ -83,6 +84,19 @@ describe('the files of a job', () => {
     const job = await at(0).submit({ command: ['sh', '-c', 'echo why > report; exit 3'], outputs: ['report'], ...CPU });
     expect(await at(0).waitFinal(job.id)).toMatchObject({ state: 'failed', exitCode: 3 });
     expect(await textOf(1, job, 'report')).toBe('why\n');
+  });
+
+  it('are reported as gone when they could not be kept', async () => {
+    const command = ['sh', '-c', 'touch twice "$QUORATE_OUTPUTS/twice"; exit 3'];
+    const { id } = await at(0).submit({ command, outputs: ['twice'], ...CPU });
+    await at(0).waitFinal(id);
+    const folder = await tempFolder();
+    for (const words of [[], ['-o', join(folder, 'back')], ['--attempt', '1', '-o', join(folder, 'back')]]) {
+      const { code, stderr } = await quorate(1, ['get', id, ...words]);
+      expect([code, stderr]).toEqual([4, expect.stringMatching(/its outputs could not be kept: .*twice.* \(gone\)/)]);
+    }
+    await expect(downloadOutputs(await clientAt(1), id, join(folder, 'back'))).rejects.toMatchObject({ code: 'gone' });
+    expect(await readdir(folder)).toEqual([]);
   });
 
   it('are passed from one job to the next, wherever they run', async () => {

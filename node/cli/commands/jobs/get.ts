@@ -1,14 +1,15 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { attemptOutputs } from '../../../../src/api/views/attempt-outputs.ts';
 import type { JobView, OutputItem } from '../../../../src/api/views/views.ts';
-import { formatSize } from '../../../../src/api/wording/format.ts';
+import { formatCount, formatSize } from '../../../../src/api/wording/format.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { isJobId } from '../../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { CallOptions } from '../../../../src/client/http/calls.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { modeOf, type Outputs, readOutput, writeOutputs } from '../../../client/write-tree.ts';
+import { expectOutputs, modeOf, type Outputs, readOutput, writeOutputs } from '../../../client/write-tree.ts';
 import { writeWhole } from '../../../client/write-whole.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
@@ -16,6 +17,7 @@ import { omitUndefined } from '../../flags/flag-values.ts';
 import { resolveJobId } from '../../flags/resolve-id.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
+import { reportError } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { table } from '../../terminal/table.ts';
 import { downloadFolder, withProgress } from '../../terminal/transfers.ts';
@@ -37,7 +39,7 @@ export const get: Action<typeof GET> = async (context, { id: text, path }, optio
   if (path === undefined) {
     if (output === undefined) return listOutputs(context, job);
     await downloadFolder(context, output, {
-      count: async (signal) => (await client.jobs.outputs(job.id, { limit: 1, ...job.query }, { signal })).entries,
+      count: (signal) => expectOutputs(job, { signal }),
       writeTo: (folder, signal, onWritten) => writeOutputs(job, { folder, signal, onWritten }),
     });
     return EXIT.done;
@@ -81,9 +83,11 @@ async function getOfGroup(
 ): Promise<Result | number> {
   const client = connect(context, options);
   const { output } = options;
-  let jobs = (await jobsOfGroup(client, group)).filter(({ attempts }) => attempts.at(-1)?.outputs);
+  if (path !== undefined) expectTextFormat(context);
+  const all = await jobsOfGroup(client, group);
+  const exitCode = await reportMissingOutputs(context, all);
+  let jobs = all.filter(({ attempts }) => attempts.at(-1)?.outputs);
   if (path !== undefined) {
-    expectTextFormat(context);
     jobs = await jobsWithFile(client, jobs, path);
     if (jobs.length === 0) throw new Rejection('notFound', `no job of group ${group} has the output file ${path}`);
   }
@@ -99,11 +103,27 @@ async function getOfGroup(
         }
       },
     });
-    return EXIT.done;
+    return exitCode;
   }
-  if (path === undefined) return listOutputsOfGroup(context, client, jobs);
+  if (path === undefined) return { ...(await listOutputsOfGroup(context, client, jobs)), exitCode };
   for (const { id } of jobs) await printFile(context, { client, id, query: {} }, path);
-  return EXIT.done;
+  return exitCode;
+}
+
+/** Returns the exit code. The outputs of the other jobs are still useful, also while the group runs. */
+async function reportMissingOutputs(
+  { stderr, format, print }: ActionContext,
+  jobs: readonly JobView[],
+): Promise<number> {
+  let exitCode: number = EXIT.done;
+  let pending = 0;
+  for (const job of jobs) {
+    const found = attemptOutputs(job);
+    if (found.state === 'pending') pending += 1;
+    if (found.state === 'notKept') exitCode = await reportError(stderr, found.rejection, { format, command: 'get' });
+  }
+  if (pending > 0) await print({ note: `quorate: omitting ${formatCount(pending, 'unfinished job')}` });
+  return exitCode;
 }
 
 async function listOutputsOfGroup(

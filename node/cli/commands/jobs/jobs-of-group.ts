@@ -3,12 +3,14 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { resolveGroupId } from '../../flags/resolve-id.ts';
 
-/** The jobs of a group that have run, in the order of their ids, which is about that of their submission. */
+/** The jobs of a group, in the order of their ids, which is about that of their submission. */
 export async function jobsOfGroup(client: QuorateClient, group: string): Promise<readonly JobView[]> {
   const { id } = await client.groups.get(await resolveGroupId(client, group));
-  const found: JobView[] = [];
-  for await (const job of client.jobs.all({ group: id })) if (job.attempts.length > 0) found.push(job);
-  return found.reverse();
+  return (await Array.fromAsync(client.jobs.all({ group: id }))).reverse();
+}
+
+export async function startedJobsOfGroup(client: QuorateClient, group: string): Promise<readonly JobView[]> {
+  return (await jobsOfGroup(client, group)).filter(({ attempts }) => attempts.length > 0);
 }
 
 /** Exactly one of them must be given. @throws UsageError */

@@ -13,7 +13,7 @@ import { printReport, reportError } from '../../terminal/report-error.ts';
 import { reportWaits } from '../../terminal/report-waits.ts';
 import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import type { LOGS } from './job-commands.ts';
-import { expectJobOrGroup, jobsOfGroup } from './jobs-of-group.ts';
+import { expectJobOrGroup, startedJobsOfGroup } from './jobs-of-group.ts';
 
 type LogsOptions = OptionsOf<typeof LOGS>;
 
@@ -58,7 +58,7 @@ function logsOfGroup(context: ActionContext, client: QuorateClient, options: Log
   const { stdout, stderr } = context;
   const work = async (signal: AbortSignal): Promise<number> => {
     let code: number = EXIT.done;
-    for (const { id, spec } of await jobsOfGroup(client, options.group ?? '')) {
+    for (const { id, spec } of await startedJobsOfGroup(client, options.group ?? '')) {
       signal.throwIfAborted();
       await context.print({ text: jobHeading({ id, name: spec.name ?? null }) });
       try {
@@ -181,7 +181,7 @@ async function* startedJobs(
   let after: string | null = null;
   for (;;) {
     const { state, index } = await client.groups.get(group, { signal });
-    for (const { id, spec } of await jobsOfGroup(client, group)) {
+    for (const { id, spec } of await startedJobsOfGroup(client, group)) {
       if (seen.has(id)) continue;
       seen.add(id);
       yield { id, name: spec.name ?? null };

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createTarPacker } from 'modern-tar';
 import { listOutputs, readOutput } from '../../../../src/api/endpoints/outputs.ts';
+import { type AttemptOutputs, attemptOutputs } from '../../../../src/api/views/attempt-outputs.ts';
 import type { OutputItem } from '../../../../src/api/views/outputs-view.ts';
-import type { AttemptView, JobView } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { type BlobName, type Digest, parseName } from '../../../../src/content/cas/digest.ts';
@@ -34,15 +34,17 @@ export function outputRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
 
 function listRoute(core: Core, blobs: OutputBlobs): Route {
   return handle(listOutputs, async ({ params, query }) => {
-    const outputs = attemptOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
-    const { cursor, limit, path } = query;
-    if (outputs?.lost && path === undefined)
-      throw new Rejection('gone', 'the outputs of the job were not in the restored backup');
-    if (query.format === 'tar') return asTar(blobs, outputs, params.id);
+    const found = attemptOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
+    const outputs = found.state === 'known' ? found.outputs : null;
+    const { cursor, limit, path, format } = query;
     if (path !== undefined) {
-      const item = toItem({ kind: 'file', ...(await findFile(blobs, outputs, path)), path });
+      const item = toItem({ kind: 'file', ...(await findFile(blobs, found, path)), path });
       return json({ ...summarize(outputs), items: [item], nextCursor: null });
     }
+    // Clients may poll the list until the job has outputs.
+    if (found.state === 'notKept' || (found.state === 'pending' && format === 'tar')) throw found.rejection;
+    if (outputs?.lost) throw new Rejection('gone', 'the outputs of the job were not in the restored backup');
+    if (format === 'tar') return asTar(blobs, outputs, params.id);
     const items: OutputItem[] = [];
     let nextCursor: string | null = null;
     for await (const entry of walk(blobs, outputs, cursor)) {
@@ -58,22 +60,14 @@ function listRoute(core: Core, blobs: OutputBlobs): Route {
 
 function readRoute(core: Core, blobs: OutputBlobs): Route {
   return handle(readOutput, async ({ params, query, ...request }) => {
-    const outputs = attemptOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
-    const { digest } = await findFile(blobs, outputs, params['*']);
+    const found = attemptOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
+    const { digest } = await findFile(blobs, found, params['*']);
     return await serveBlob(blobs, digest, request);
   });
 }
 
 function summarize(outputs: Outputs | null) {
   return { rootDigest: outputs?.rootDigest ?? null, entries: outputs?.entries ?? 0, bytes: outputs?.bytes ?? 0 };
-}
-
-/** Null if the attempt has no outputs. @throws Rejection `notFound` when the job had no such attempt */
-function attemptOutputs(job: JobView, wanted: number | undefined): AttemptView['outputs'] {
-  if (wanted === undefined) return job.attempts.at(-1)?.outputs ?? null;
-  const found = job.attempts.find((one) => one.attempt === wanted);
-  if (found === undefined) throw new Rejection('notFound', `there was no attempt ${wanted}`, { field: 'attempt' });
-  return found.outputs;
 }
 
 async function* walk({ folders }: OutputBlobs, outputs: Outputs | null, skip = 0): AsyncGenerator<TreeEntry, void> {
@@ -94,7 +88,9 @@ async function* walk({ folders }: OutputBlobs, outputs: Outputs | null, skip = 0
 }
 
 /** Reads only the folders on the path. @throws Rejection `notFound` unless it is a file */
-async function findFile({ folders }: OutputBlobs, outputs: Outputs | null, path: string): Promise<FileNode> {
+async function findFile({ folders }: OutputBlobs, found: AttemptOutputs, path: string): Promise<FileNode> {
+  if (found.state !== 'known') throw new Rejection('notFound', found.rejection.message);
+  const { outputs } = found;
   if (outputs === null)
     throw new Rejection('notFound', 'the job has no outputs; they are declared with --output and stored when it ends');
   let folder: BlobName = parseName(outputs.rootDigest);

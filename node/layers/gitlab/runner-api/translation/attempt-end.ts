@@ -1,3 +1,4 @@
+import { OUTPUTS_NOT_KEPT } from '../../../../../src/api/views/attempt-outputs.ts';
 import type { AttemptEnd } from '../../../../../src/jobs/job.ts';
 import type { FramedReading } from './framed-log.ts';
 
@@ -75,7 +76,7 @@ export function toFramedEnd(
     case 'exit': {
       const { code: exitCode } = command;
       const failed = { ...NOTHING, outcome: 'failed', exitCode } as const;
-      if (lacksFiles) return { ...failed, reason: quoting('its outputs could not be kept') };
+      if (lacksFiles) return { ...failed, reason: quoting(OUTPUTS_NOT_KEPT) };
       if (exitCode !== 0) return failed;
       if (end.outcome === 'failed') return { ...failed, reason: quoting('its runner failed after the command') };
       return isOverLimit && command.hasFiles ? endOfCutLog : end;

@@ -4,7 +4,13 @@ import { lstat, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
-import { answerJson, type FakeHandler, JOB_ID } from '../../../../support/command-line/fake-api.ts';
+import {
+  answerJson,
+  attemptView,
+  type FakeHandler,
+  JOB_ID,
+  jobView,
+} from '../../../../support/command-line/fake-api.ts';
 import { cleanEnvironment } from '../../../../support/nodes/node-process.ts';
 import { QUORATE } from '../../../../support/nodes/program.ts';
 import { useFakeCommandLine } from '../../../../support/command-line/use-fake-command-line.ts';
@@ -17,11 +23,13 @@ const FILES = [
 
 /** @param bytes sends what is in a file */
 function left(bytes: FakeHandler): FakeHandler {
+  const outputs = { rootDigest: 'sha256:x', entries: 2, bytes: 8 };
   return (request, response) => {
+    if (request.path.endsWith(JOB_ID)) return answerJson(response, jobView({ attempts: [attemptView({ outputs })] }));
     if (!request.path.endsWith('/outputs')) return bytes(request, response);
     const wanted = request.query.get('path');
     const items = FILES.filter(({ path }) => wanted === null || path === wanted);
-    return answerJson(response, { rootDigest: 'sha256:x', entries: 2, bytes: 8, items, nextCursor: null });
+    return answerJson(response, { ...outputs, items, nextCursor: null });
   };
 }
 
@@ -38,6 +46,13 @@ describe('quorate get', () => {
     expect(await cli.quorate(['get', JOB_ID, 'notes', '-o', notes])).toMatchObject({ code: 0 });
     expect((await lstat(notes)).mode & 0o777).toBe(0o600);
     expect(await readFile(join(all, 'notes'), 'utf8')).toBe('notes');
+  });
+
+  it('creates no folder for a job that has not ended', async () => {
+    cli.api.handler = (_request, response) => answerJson(response, jobView({ state: 'running' }));
+    const { code, stderr } = await cli.quorate(['get', JOB_ID, '-o', join(cli.folder, 'all')]);
+    expect([code, stderr]).toEqual([4, expect.stringContaining('it has not ended (wrongState)')]);
+    expect(await readdir(cli.folder)).toEqual([]);
   });
 
   it.each([

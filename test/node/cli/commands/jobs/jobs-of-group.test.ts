@@ -91,6 +91,8 @@ describe('quorate logs --follow --group', () => {
 });
 
 describe('quorate get --group', () => {
+  const OMITTED = 'quorate: omitting 1 unfinished job\n';
+
   it('lists the outputs of each job', async () => {
     const { stdout } = await cli.quorate(['get', '--group', GROUP]);
     expect(stdout.split('\n').slice(1, 3)).toEqual([`${JOB_ID}  3B    app`, `${JOB_ID}  3B    other`]);
@@ -98,13 +100,17 @@ describe('quorate get --group', () => {
 
   it('writes the outputs of each job into a folder of its own', async () => {
     const output = join(cli.folder, 'all');
-    expect(await cli.quorate(['get', '--group', GROUP, '-o', output])).toEqual({ code: 0, stdout: '', stderr: '' });
+    expect(await cli.quorate(['get', '--group', GROUP, '-o', output])).toEqual({
+      code: 0,
+      stdout: '',
+      stderr: OMITTED,
+    });
     for (const id of [JOB_ID, SECOND]) expect(await readFile(join(output, id, 'app'), 'utf8')).toBe(id);
   });
 
   it('prints one file of each job that has it', async () => {
     const printed = await cli.quorate(['get', '--group', GROUP, 'app']);
-    expect(printed).toEqual({ code: 0, stdout: JOB_ID + SECOND, stderr: '' });
+    expect(printed).toEqual({ code: 0, stdout: JOB_ID + SECOND, stderr: OMITTED });
   });
 
   it('writes one file of each job into a folder of its own', async () => {
@@ -113,6 +119,20 @@ describe('quorate get --group', () => {
     expect((await readdir(output, { recursive: true })).toSorted()).toEqual(
       [JOB_ID, SECOND].flatMap((id) => [id, join(id, 'app')]),
     );
+  });
+
+  it('reports jobs whose outputs were not kept, and still gets those of the others', async () => {
+    const lost = jobView({ id: SECOND, state: 'lost', attempts: [attemptView({ state: 'lost' })] });
+    cli.api.handler = (request, response) =>
+      request.path === '/v1/jobs'
+        ? answerJson(response, { items: [lost, JOBS[2]], nextCursor: null })
+        : answer(request, response);
+    const stderr = `quorate: job ${SECOND}: its outputs could not be kept: the attempt was lost (gone)\n`;
+    const get = (...words: string[]) => cli.quorate(['get', '--group', GROUP, ...words]);
+    expect(await get()).toEqual({ code: 4, stdout: expect.stringContaining(JOB_ID), stderr });
+    expect(await get('app')).toEqual({ code: 4, stdout: JOB_ID, stderr });
+    expect(await get('-o', join(cli.folder, 'rest'))).toEqual({ code: 4, stdout: '', stderr });
+    expect(await readdir(join(cli.folder, 'rest'))).toEqual([JOB_ID]);
   });
 
   it('reports a file that no job has', async () => {

@@ -1,8 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import type { JobView, OutputsView, Problem } from '../../../../../src/api/views/views.ts';
+import type { OutputsView, Problem } from '../../../../../src/api/views/views.ts';
 import { formatName } from '../../../../../src/content/cas/digest.ts';
 import { buildTree, type TreeEntry } from '../../../../../src/content/cas/tree.ts';
+import { attemptView } from '../../../../support/command-line/fake-api.ts';
 import { digestOf } from '../../../../support/digest-of.ts';
 import { FakeBlobs } from '../fake-blobs.ts';
 import { FakeCore } from '../fake-core.ts';
@@ -22,7 +23,7 @@ async function serveOutputs(files: Readonly<Record<string, string>>, links: Read
   for (const { bytes } of tree.directories.values()) blobs.add(Buffer.from(bytes));
   const outputs = { rootDigest: formatName(tree.root), entries: entries.length, bytes: 0 };
   const job = core.addJob('succeeded');
-  const attempt = { attempt: 1, outputs: null } as unknown as JobView['attempts'][number];
+  const attempt = attemptView();
   core.stored.set(job.id as never, { ...job, attempts: [attempt, { ...attempt, attempt: 2, outputs }] });
   return { ...(await serve(core, { blobs })), blobs, path: `/v1/jobs/${job.id}/outputs`, tree };
 }
@@ -134,6 +135,24 @@ describe('the output of a job', () => {
     });
     expect((await ask('GET', `${path}/top?attempt=1`)).problem()).toMatchObject({ code: 'notFound' });
     expect((await ask('GET', `${path}?attempt=3`)).problem()).toMatchObject({ code: 'notFound', field: 'attempt' });
+  });
+
+  it.each([
+    ['could not be stored', 'failed', { state: 'failed', reason: 'its outputs could not be kept: full' }, [410, 410]],
+    ['was lost', 'lost', { state: 'lost' }, [410, 410]],
+    ['is not stored yet', 'running', { state: 'running', endedAt: null }, [200, 409]],
+    ['may come from the next attempt', 'queued', { state: 'lost' }, [200, 409]],
+    ['does not exist', 'failed', { state: 'failed', reason: 'command not found' }, [200, 200]],
+  ] as const)('is not an empty list or archive by mistake when it %s', async (_what, state, end, statuses) => {
+    const core = new FakeCore();
+    const job = core.addJob(state);
+    const finalAt = state === 'running' || state === 'queued' ? null : job.submittedAt;
+    core.stored.set(job.id as never, { ...job, finalAt, attempts: [attemptView(end)] });
+    const { ask } = await serve(core, { blobs: new FakeBlobs() });
+    const statusOf = async (rest: string) => (await ask('GET', `/v1/jobs/${job.id}/outputs${rest}`)).status;
+    expect([await statusOf(''), await statusOf('?format=tar')]).toEqual(statuses);
+    expect(await statusOf('?attempt=1')).toBe(state === 'queued' ? 410 : statuses[0]);
+    expect(await statusOf('/file')).toBe(404);
   });
 
   it('is read file by file, whole or as a range', async () => {
