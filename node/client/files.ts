@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import type { CallOptions, QuorateClient } from '../../src/client/index.ts';
 import { scanFolder } from '../blobs/trees/scan-folder.ts';
 import { uploadTree } from './upload-tree.ts';
-import { expectOutputs, writeOutputs } from './write-tree.ts';
+import { outputsOf, writeOutputs } from './write-tree.ts';
 import { makeWhole } from './write-whole.ts';
 
 export interface UploadOptions extends CallOptions {
@@ -33,8 +33,8 @@ export async function uploadFolder(
 
 /**
  * Creates a folder with the output files of a job, completely or not at all. Missing folders above it are created too.
- * @throws an error with the `code` `wrongState` if the job has not ended, or `gone` if its outputs were not kept; an
- * error if the folder exists, an error of the file system or one of the client
+ * @throws an error with the `code` `wrongState` if the job has not ended and has no outputs yet; an error if the folder
+ * exists, an error of the file system or one of the client, such as `gone` for outputs that were not kept
  */
 export async function downloadOutputs(
   client: QuorateClient,
@@ -42,8 +42,7 @@ export async function downloadOutputs(
   folder: string,
   { attempt, ...call }: DownloadOptions = {},
 ): Promise<void> {
-  const outputs = { client, id: job, query: attempt === undefined ? {} : { attempt } };
-  await expectOutputs(outputs, call);
+  const outputs = outputsOf(client, await client.jobs.get(job, call), attempt);
   await mkdir(dirname(folder), { recursive: true });
   await makeWhole(folder, (part) => writeOutputs(outputs, { folder: part, ...call }));
 }

@@ -2,7 +2,7 @@ import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { attemptOutputs } from '../../src/api/views/attempt-outputs.ts';
-import type { OutputItem } from '../../src/api/views/views.ts';
+import type { JobView, OutputItem } from '../../src/api/views/views.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { CallOptions } from '../../src/client/http/calls.ts';
 import { checkName } from '../../src/content/cas/directory.ts';
@@ -70,13 +70,14 @@ interface Destination extends CallOptions {
 }
 
 /**
- * Returns the number of files, folders and links to download.
- * @throws Rejection if the job has not ended or its outputs were not kept, since an empty folder would be wrong then
+ * The outputs to download. They name their attempt, because another one may start during the download.
+ * @throws Rejection `wrongState` if the job has not ended and has no outputs yet
  */
-export async function expectOutputs({ client, id, query }: Outputs, call: CallOptions): Promise<number> {
-  const found = attemptOutputs(await client.jobs.get(id, call), query.attempt);
-  if (found.state !== 'known') throw found.rejection;
-  return found.outputs?.entries ?? 0;
+export function outputsOf(client: QuorateClient, job: JobView, wanted?: number): Outputs {
+  const found = attemptOutputs(job, wanted);
+  if (found.state === 'pending') throw found.rejection;
+  const attempt = wanted ?? job.attempts.at(-1)?.attempt;
+  return { client, id: job.id, query: attempt === undefined ? {} : { attempt } };
 }
 
 export async function writeOutputs(

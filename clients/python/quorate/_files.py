@@ -64,13 +64,12 @@ class Files:
     def download(self, job: str, folder: str | os.PathLike[str], *, attempt: int | None = None) -> None:
         """Creates a new folder with the output files of a job, completely or not at all.
 
-        Raises QuorateError if the job has not ended, and ApiError `gone` if its outputs were not kept.
+        Raises QuorateError if the job has not ended and has no outputs yet, and ApiError `gone` if they were not kept.
         """
         target = Path(folder)
         if os.path.lexists(target):
             raise FileExistsError(f"{target} exists already")
-        if _is_pending(call(self._transport, "GET", f"/v1/jobs/{segment(job)}"), attempt):
-            raise QuorateError(f"job {job} has no outputs yet: it has not ended")
+        attempt = _attempt_to_download(call(self._transport, "GET", f"/v1/jobs/{segment(job)}"), attempt)
         items = list(self.outputs(job, attempt=attempt))
         with tempfile.TemporaryDirectory(prefix=".quorate-", dir=target.parent) as temporary:
             root = Path(temporary, "outputs")
@@ -91,11 +90,15 @@ class Files:
             root.rename(target)
 
 
-def _is_pending(job: Job, attempt: int | None) -> bool:
-    """Whether there are no outputs, but may be some later."""
-    if attempt is not None:
-        return any(one["attempt"] == attempt and one["endedAt"] is None for one in job["attempts"])
-    return job["finalAt"] is None and not any(last["outputs"] for last in job["attempts"][-1:])
+def _attempt_to_download(job: Job, wanted: int | None) -> int | None:
+    """Names the attempt, because another one may start during the download."""
+    attempt = next((one for one in reversed(job["attempts"]) if wanted in (None, one["attempt"])), None)
+    if attempt is None and wanted is not None:
+        return wanted
+    ended_at = job["finalAt"] if attempt is None or wanted is None else attempt["endedAt"]
+    if ended_at is None and not (attempt and attempt["outputs"]):
+        raise QuorateError(f"job {job['id']} has no outputs yet: it has not ended")
+    return None if attempt is None else attempt["attempt"]
 
 
 def _output_request(job: str, path: str, attempt: int | None) -> Request:

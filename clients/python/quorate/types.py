@@ -467,7 +467,7 @@ class Attempt(TypedDict):
     reason: str | None
     usage: AttemptUsage | None
     outputs: AttemptOutputs | None
-    """Its output files; null if it has none or has not ended."""
+    """Its output files; null if it has none, has not ended, or they were not kept."""
 
 
 class ScheduledBy(TypedDict):

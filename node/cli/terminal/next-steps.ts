@@ -30,6 +30,9 @@ const FOR_COMMAND: Readonly<Record<string, Partial<Record<string, string>>>> = {
   status: {
     notFound: 'list the existing ones: quorate job list; for a pipeline, group, test run or build, add --tree',
   },
+  get: {
+    notFound: 'list the jobs: quorate job list; list the outputs of one: quorate get ID',
+  },
   logs: {
     notFound: 'list the existing ones: quorate job list; for a pipeline or group, use --group ID',
   },
@@ -63,7 +66,6 @@ const JOB_COMMANDS: readonly string[] = [
   'explain',
   'wait',
   'logs',
-  'get',
   'cancel',
   'retry',
   'delete',

@@ -28,7 +28,13 @@ export const listOutputs = endpoint({
       path: ['path'],
       message: 'cannot be combined with format=tar',
     }),
-  responses: { 200: { description: 'The output files, each folder before its contents.', schema: outputsView } },
+  responses: {
+    200: {
+      description:
+        'The output files, each folder before its contents. Until there are any, the list of an unfinished job is empty and its archive is refused with `wrongState`. Outputs that were not kept are `gone`.',
+      schema: outputsView,
+    },
+  },
 });
 
 export const readOutput = endpoint({

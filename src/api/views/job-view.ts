@@ -37,7 +37,7 @@ export const attemptView = z.object({
       lost: z.exactOptional(z.literal(true)).describe('The backup that was restored lacked some or all of them.'),
     })
     .nullable()
-    .describe('Its output files; null if it has none or has not ended.'),
+    .describe('Its output files; null if it has none, has not ended, or they were not kept.'),
 });
 export type AttemptView = Wire<typeof attemptView>;
 

@@ -174,6 +174,7 @@ export function noteLine(changes: ChangeSet, given: BatchKey, by: KeyOwner, proj
   // The key counts for the project of its first line.
   const charged = chargedTo(state, before?.project ?? project);
   const record = { batch: before?.batch ?? base, lines, expiresAt, ...charged };
+  // Later lines reuse the strings that are stored already.
   if (before === null) changes.put(state.idempotency, ownCopy(key), ownCopy(record));
   else changes.put(state.idempotency, key, record);
   return null;

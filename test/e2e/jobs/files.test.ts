@@ -95,8 +95,15 @@ describe('the files of a job', () => {
       const { code, stderr } = await quorate(1, ['get', id, ...words]);
       expect([code, stderr]).toEqual([4, expect.stringMatching(/its outputs could not be kept: .*twice.* \(gone\)/)]);
     }
-    await expect(downloadOutputs(await clientAt(1), id, join(folder, 'back'))).rejects.toMatchObject({ code: 'gone' });
+    const download = downloadOutputs(await clientAt(1), id, join(folder, 'back'));
+    await expect(download).rejects.toMatchObject({ name: 'ApiError', code: 'gone' });
     expect(await readdir(folder)).toEqual([]);
+  });
+
+  it('are an empty list for a job that was stopped before it wrote any', async () => {
+    const job = await at(0).submit({ command: ['sleep', '600'], outputs: ['report'], timeout: '1s', ...CPU });
+    expect((await at(0).waitFinal(job.id)).state).toBe('timedOut');
+    expect(await leftBy(1, job)).toEqual([]);
   });
 
   it('are passed from one job to the next, wherever they run', async () => {

@@ -3,6 +3,7 @@ import { createTarPacker } from 'modern-tar';
 import { listOutputs, readOutput } from '../../../../src/api/endpoints/outputs.ts';
 import { type AttemptOutputs, attemptOutputs } from '../../../../src/api/views/attempt-outputs.ts';
 import type { OutputItem } from '../../../../src/api/views/outputs-view.ts';
+import type { JobView } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { type BlobName, type Digest, parseName } from '../../../../src/content/cas/digest.ts';
@@ -34,7 +35,7 @@ export function outputRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
 
 function listRoute(core: Core, blobs: OutputBlobs): Route {
   return handle(listOutputs, async ({ params, query }) => {
-    const found = attemptOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
+    const found = findOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
     const outputs = found.state === 'known' ? found.outputs : null;
     const { cursor, limit, path, format } = query;
     if (path !== undefined) {
@@ -60,7 +61,7 @@ function listRoute(core: Core, blobs: OutputBlobs): Route {
 
 function readRoute(core: Core, blobs: OutputBlobs): Route {
   return handle(readOutput, async ({ params, query, ...request }) => {
-    const found = attemptOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
+    const found = findOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
     const { digest } = await findFile(blobs, found, params['*']);
     return await serveBlob(blobs, digest, request);
   });
@@ -68,6 +69,13 @@ function readRoute(core: Core, blobs: OutputBlobs): Route {
 
 function summarize(outputs: Outputs | null) {
   return { rootDigest: outputs?.rootDigest ?? null, entries: outputs?.entries ?? 0, bytes: outputs?.bytes ?? 0 };
+}
+
+/** @throws Rejection `notFound` when the job had no such attempt */
+function findOutputs(job: JobView, wanted: number | undefined): AttemptOutputs {
+  if (wanted !== undefined && !job.attempts.some(({ attempt }) => attempt === wanted))
+    throw new Rejection('notFound', `there was no attempt ${wanted}`, { field: 'attempt' });
+  return attemptOutputs(job, wanted);
 }
 
 async function* walk({ folders }: OutputBlobs, outputs: Outputs | null, skip = 0): AsyncGenerator<TreeEntry, void> {
@@ -89,10 +97,11 @@ async function* walk({ folders }: OutputBlobs, outputs: Outputs | null, skip = 0
 
 /** Reads only the folders on the path. @throws Rejection `notFound` unless it is a file */
 async function findFile({ folders }: OutputBlobs, found: AttemptOutputs, path: string): Promise<FileNode> {
+  // Not `gone`: released Python clients expect this code for the result of a failed call.
   if (found.state !== 'known') throw new Rejection('notFound', found.rejection.message);
   const { outputs } = found;
   if (outputs === null)
-    throw new Rejection('notFound', 'the job has no outputs; they are declared with --output and stored when it ends');
+    throw new Rejection('notFound', 'the job has left no outputs: no file matched an --output, or it had none');
   let folder: BlobName = parseName(outputs.rootDigest);
   const names = path.split('/');
   const last = names.pop();

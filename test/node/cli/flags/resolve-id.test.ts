@@ -66,7 +66,7 @@ describe('a job on the command line', () => {
   it.each(['019', 'nothing', '019bffff'])('that does not exist is reported: %s', async (text) => {
     answerLists();
     const stderr = `quorate: no job has the ID or name ${text} (notFound)\n  next: list the existing ones: quorate job list`;
-    expect(await cli.quorate(['get', text])).toEqual({ code: 4, stdout: '', stderr: `${stderr}\n` });
+    expect(await cli.quorate(['explain', text])).toEqual({ code: 4, stdout: '', stderr: `${stderr}\n` });
     const tree = 'for a pipeline, group, test run or build, add --tree';
     expect(await cli.quorate(['status', text])).toEqual({ code: 4, stdout: '', stderr: `${stderr}; ${tree}\n` });
   });

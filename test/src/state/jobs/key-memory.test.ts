@@ -45,6 +45,8 @@ it.each(['job', 'batch'] as const)(
   { timeout: 120_000 },
   (kind) => {
     // What earlier tests of this process left may be freed during a trial, and then counts too.
-    expect(Math.min(bytesPerKey(kind), bytesPerKey(kind), bytesPerKey(kind))).toBeLessThan(1500);
+    const trials = [bytesPerKey(kind), bytesPerKey(kind), bytesPerKey(kind)];
+    expect(Math.max(...trials)).toBeGreaterThan(100);
+    expect(Math.min(...trials)).toBeLessThan(1500);
   },
 );

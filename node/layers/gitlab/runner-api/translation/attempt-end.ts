@@ -24,7 +24,7 @@ const NOTHING = { exitCode: null, signal: null, reason: null, usage: null } as c
 /** The last line of the log when a runner is stopped. */
 const STOPPED = /aborted: (terminated|interrupt|quit)/;
 
-const NO_UPLOAD = 'its outputs may be missing: its runner uploaded nothing, and the end of its log is lost';
+const NO_UPLOAD = `${OUTPUTS_NOT_KEPT}: its runner uploaded nothing, and the end of its log is lost`;
 
 /** @param lastOutput the end of the log */
 export function toAttemptEnd(

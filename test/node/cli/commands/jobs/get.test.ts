@@ -53,6 +53,14 @@ describe('quorate get', () => {
     const { code, stderr } = await cli.quorate(['get', JOB_ID, '-o', join(cli.folder, 'all')]);
     expect([code, stderr]).toEqual([4, expect.stringContaining('it has not ended (wrongState)')]);
     expect(await readdir(cli.folder)).toEqual([]);
+    expect(await cli.quorate(['get', JOB_ID])).toMatchObject({ code: 0, stderr: expect.stringContaining('not ended') });
+  });
+
+  it('stays with one attempt, since the next may start meanwhile', async () => {
+    cli.api.handler = left((_request, response) => response.end('run'));
+    await cli.quorate(['get', JOB_ID, '-o', join(cli.folder, 'all')]);
+    const reads = cli.api.requests.filter(({ path }) => path.includes('/outputs'));
+    expect(new Set(reads.map(({ query }) => query.get('attempt')))).toEqual(new Set(['1']));
   });
 
   it.each([

@@ -91,7 +91,13 @@ describe('quorate logs --follow --group', () => {
 });
 
 describe('quorate get --group', () => {
-  const OMITTED = 'quorate: omitting 1 unfinished job\n';
+  const withJobs = (...items: unknown[]): void => {
+    cli.api.handler = (request, response) =>
+      request.path === '/v1/jobs' ? answerJson(response, { items, nextCursor: null }) : answer(request, response);
+  };
+  const get = (...words: string[]) => cli.quorate(['get', '--group', GROUP, ...words]);
+
+  beforeEach(() => withJobs(JOBS[1], JOBS[2]));
 
   it('lists the outputs of each job', async () => {
     const { stdout } = await cli.quorate(['get', '--group', GROUP]);
@@ -103,14 +109,14 @@ describe('quorate get --group', () => {
     expect(await cli.quorate(['get', '--group', GROUP, '-o', output])).toEqual({
       code: 0,
       stdout: '',
-      stderr: OMITTED,
+      stderr: '',
     });
     for (const id of [JOB_ID, SECOND]) expect(await readFile(join(output, id, 'app'), 'utf8')).toBe(id);
   });
 
   it('prints one file of each job that has it', async () => {
     const printed = await cli.quorate(['get', '--group', GROUP, 'app']);
-    expect(printed).toEqual({ code: 0, stdout: JOB_ID + SECOND, stderr: OMITTED });
+    expect(printed).toEqual({ code: 0, stdout: JOB_ID + SECOND, stderr: '' });
   });
 
   it('writes one file of each job into a folder of its own', async () => {
@@ -123,16 +129,40 @@ describe('quorate get --group', () => {
 
   it('reports jobs whose outputs were not kept, and still gets those of the others', async () => {
     const lost = jobView({ id: SECOND, state: 'lost', attempts: [attemptView({ state: 'lost' })] });
-    cli.api.handler = (request, response) =>
-      request.path === '/v1/jobs'
-        ? answerJson(response, { items: [lost, JOBS[2]], nextCursor: null })
-        : answer(request, response);
-    const stderr = `quorate: job ${SECOND}: its outputs could not be kept: the attempt was lost (gone)\n`;
-    const get = (...words: string[]) => cli.quorate(['get', '--group', GROUP, ...words]);
+    withJobs(lost, JOBS[2]);
+    const stderr = `quorate: attempt 1 of job ${SECOND} has no stored outputs: lost (gone)\n`;
     expect(await get()).toEqual({ code: 4, stdout: expect.stringContaining(JOB_ID), stderr });
     expect(await get('app')).toEqual({ code: 4, stdout: JOB_ID, stderr });
     expect(await get('-o', join(cli.folder, 'rest'))).toEqual({ code: 4, stdout: '', stderr });
     expect(await readdir(join(cli.folder, 'rest'))).toEqual([JOB_ID]);
+  });
+
+  it.each(['/outputs', '/outputs/other'])('continues after a job that was evicted: %s', async (evicted) => {
+    cli.api.handler = (request, response) => {
+      if (request.path === '/v1/jobs') return answerJson(response, { items: JOBS.slice(1), nextCursor: null });
+      if (request.path === `/v1/jobs/${JOB_ID}${evicted}`) return answerProblem(response, 410, 'gone');
+      return answer(request, response);
+    };
+    const reported = { code: 4, stderr: expect.stringMatching(`^quorate: job ${JOB_ID}: .*gone`) };
+    const output = join(cli.folder, 'rest');
+    expect(await get('-o', output)).toMatchObject(reported);
+    expect(await readdir(output)).toEqual([SECOND]);
+    if (evicted !== '/outputs') return;
+    expect(await get()).toMatchObject({ ...reported, stdout: expect.stringContaining(SECOND) });
+    expect(await get('app')).toMatchObject({ ...reported, stdout: SECOND });
+  });
+
+  it('lists the outputs of an unfinished group, but does not download them as if they were complete', async () => {
+    withJobs(...JOBS);
+    const note = '1 job has not ended, so outputs may be missing';
+    expect(await get()).toMatchObject({ code: 0, stderr: `${note}\n` });
+    expect(await get('app')).toEqual({ code: 4, stdout: JOB_ID + SECOND, stderr: `quorate: ${note} (wrongState)\n` });
+    withJobs(JOBS[0]);
+    expect(await get('--json', '-o', join(cli.folder, 'none'))).toMatchObject({
+      code: 4,
+      stderr: expect.stringContaining(note),
+    });
+    expect(await readdir(cli.folder)).not.toContain('none');
   });
 
   it('reports a file that no job has', async () => {

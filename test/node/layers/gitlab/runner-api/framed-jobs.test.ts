@@ -194,7 +194,10 @@ describe('a log with frames', () => {
   const SUCCESS = { state: 'success' };
   const LIMIT = "\n\x1b[33;1mJob's log exceeded limit of 4194304 bytes.\n";
   const NO_UPLOAD = 'Missing gitlab-runner. Uploading artifacts is disabled.';
-  const UNCONFIRMED = { outcome: 'failed', reason: expect.stringMatching(/^its outputs may be missing/) as string };
+  const UNCONFIRMED = {
+    outcome: 'failed',
+    reason: expect.stringMatching(/^its outputs could not be kept: its runner uploaded nothing/) as string,
+  };
   const cutBoth = (why: string) => ({ cut: ['stdout', 'stderr'], reason: `stdout cut ${why}; stderr cut ${why}` });
   it.each<[string, string, object, object]>([
     ['a success', framesOf('0:'), SUCCESS, { outcome: 'succeeded', exitCode: 0, reason: null }],

@@ -140,6 +140,10 @@ describe('the output of a job', () => {
   it.each([
     ['could not be stored', 'failed', { state: 'failed', reason: 'its outputs could not be kept: full' }, [410, 410]],
     ['was lost', 'lost', { state: 'lost' }, [410, 410]],
+    ['was never collected', 'timedOut', { state: 'timedOut' }, [410, 410]],
+    ['may have been dropped', 'cancelled', { state: 'preempted', signal: 'SIGTERM' }, [410, 410]],
+    ['was not written in time', 'timedOut', { state: 'timedOut', signal: 'SIGTERM' }, [200, 200]],
+    ['was never begun', 'cancelled', { state: 'cancelled', startedAt: null }, [200, 200]],
     ['is not stored yet', 'running', { state: 'running', endedAt: null }, [200, 409]],
     ['may come from the next attempt', 'queued', { state: 'lost' }, [200, 409]],
     ['does not exist', 'failed', { state: 'failed', reason: 'command not found' }, [200, 200]],
