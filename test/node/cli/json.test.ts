@@ -84,6 +84,8 @@ const changed = (answer: unknown, ...args: readonly string[]): Case => ({
 });
 const listed = (...items: readonly unknown[]): Case => ({ answer: page(...items), printed: items });
 
+const OUTPUT = { path: 'dist/a', kind: 'file', size: 3 };
+
 const top: FakeHandler = ({ path }, response) => {
   if (path === '/v1/stats') return answerJson(response, statsView());
   if (path === '/v1/cluster') return answerJson(response, MEMBERS);
@@ -255,7 +257,12 @@ const CASES: Readonly<Record<string, Case>> = {
     answer: ({ method }, response) => response.writeHead(method === 'GET' ? 404 : 204).end(),
     printed: [{ id: 't', revoked: true }],
   },
-  get: { ...listed({ path: 'dist/a', kind: 'file', size: 3 }), args: [JOB_ID] },
+  get: {
+    args: [JOB_ID],
+    answer: (request, response) =>
+      (request.path.endsWith('/outputs') ? page(OUTPUT) : always(jobView()))(request, response),
+    printed: [OUTPUT],
+  },
   'blob put': { args: ['-'], stdin: 'content', answer: always({}), printed: [{ hash: HASH, size: 7 }] },
   'blob get': {
     args: [HASH, '--output', 'FOLDER/out'],
