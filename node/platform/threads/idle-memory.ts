@@ -10,6 +10,10 @@ const CHECK_MS = 4_000;
 const GAP_CHECKS = { afterStart: 1, afterWork: 6 } as const;
 /** A thread is idle while it uses less than this share of a processor. */
 const IDLE_SHARE = 0.05;
+/** Work that uses less than this share of a processor leaves time to free buffers. Heavier work soon fills them anyway. */
+const LIGHT_SHARE = 0.5;
+/** During light work, buffers are freed after this many intervals. */
+const LIGHT_WORK_CHECKS = 15;
 /** Less growth than the larger of these is not worth a collection, unless it is half of a small heap. */
 const GROWTH_BYTES_MIN = 8 * 1024 * 1024;
 const GROWTH_SHARE_MIN = 0.1;
@@ -40,7 +44,8 @@ export function countBuffersWithHeap(): void {
 
 /**
  * Returns the memory that work has left in the calling thread, whenever that becomes idle. Without this, a node has
- * about 45 % more resident memory a minute after work.
+ * about 45 % more resident memory a minute after work. Steady work has no idle time, so buffers are also freed once a
+ * minute. Otherwise the memory of a member keeps growing for an hour or more.
  */
 export function returnMemoryWhenIdle(): void {
   let native: NativeMemory | undefined;
@@ -61,7 +66,7 @@ export function returnMemoryWhenIdle(): void {
   setInterval(check, CHECK_MS).unref();
 }
 
-/** @returns a function to call at every interval. It takes at most one step, and none while the thread is busy */
+/** @returns a function to call at every interval. It takes at most one step, and starts no collection during work */
 export function createIdleCheck(memory: ThreadMemory): () => void {
   let [busyMs, settledBytes] = [memory.busyMs(), 0];
   const release = (): void => {
@@ -82,6 +87,13 @@ export function createIdleCheck(memory: ThreadMemory): () => void {
   let gapLeft: number = GAP_CHECKS.afterStart;
   /** The start and the collections also make the thread busy, but are not work. */
   let expectsLoad = true;
+  let lightChecks = 0;
+  const duringLightWork = (): void => {
+    lightChecks = (lightChecks + 1) % LIGHT_WORK_CHECKS;
+    // Buffers are freed in the background, so their pages are returned at the next interval.
+    if (lightChecks === LIGHT_WORK_CHECKS - 1) memory.freeBuffers();
+    else if (lightChecks === 0) memory.trim();
+  };
   return () => {
     const previousMs = busyMs;
     busyMs = memory.busyMs();
@@ -89,12 +101,14 @@ export function createIdleCheck(memory: ThreadMemory): () => void {
     settledBytes = Math.min(settledBytes, heapBytes);
     const growthMin = Math.max(Math.min(GROWTH_BYTES_MIN, settledBytes / 2), settledBytes * GROWTH_SHARE_MIN);
     if (next === steps.length && heapBytes > settledBytes + growthMin) next = 0;
-    const isBusy = busyMs - previousMs > CHECK_MS * IDLE_SHARE;
+    const share = (busyMs - previousMs) / CHECK_MS;
+    const isBusy = share > IDLE_SHARE;
     if (isBusy && !expectsLoad) gapLeft = GAP_CHECKS.afterWork;
     expectsLoad = false;
-    if (isBusy) return;
-    if (gapLeft > 0) gapLeft -= 1;
-    else if (next < steps.length) {
+    if (isBusy || gapLeft > 0) {
+      if (!isBusy) gapLeft -= 1;
+      if (share < LIGHT_SHARE) duringLightWork();
+    } else if (next < steps.length) {
       steps[next++]?.();
       expectsLoad = true;
     }

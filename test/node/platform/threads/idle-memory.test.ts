@@ -64,6 +64,18 @@ describe('costs of returning memory', () => {
   });
 });
 
+describe('a thread that never becomes idle', () => {
+  const twoMinutesOf = (...pattern: number[]) => Array.from({ length: 30 }, (_, n) => pattern[n % pattern.length]!);
+
+  it.each([[[400]], [[400, 40, 40]]])('frees its buffers once a minute during light work: %j', (pattern) => {
+    expect(thread().after(...twoMinutesOf(900, ...pattern))).toEqual(['free', 'trim', 'free', 'trim']);
+  });
+
+  it('is not interrupted during heavy work', () => {
+    expect(thread().after(...twoMinutesOf(3000))).toEqual([]);
+  });
+});
+
 describe('an idle thread', () => {
   it('frees its buffers after work, even if V8 has shrunk the heap meanwhile', () => {
     const { state, after, idle } = thread();
