@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { Index } from '../../../raft/types.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
 import { copiedLogKey, logKey } from '../../../src/state/tables/records.ts';
@@ -17,7 +18,7 @@ import {
   placeOf,
   TABLE_PREFIXES,
 } from './state-keys.ts';
-import { trimToPrefix } from './wal-prefix.ts';
+import { logNames, trimToPrefix } from './wal-prefix.ts';
 
 export type StateDatabase = Database<string>;
 export type Row = [key: string, value: Uint8Array];
@@ -41,6 +42,8 @@ const CACHE_BYTES = 32 * 1024 * 1024;
 const READ_ROWS = 256;
 const COUNT_ROWS = 2048;
 const READ_BYTES = 256 * 1024;
+
+const FLUSH_TRIES = 100;
 
 const JOB_ID_LENGTH = 36;
 
@@ -72,11 +75,17 @@ export async function* readJobRows(database: StateDatabase): AsyncGenerator<Row>
  * Makes all that was written to a database durable, without a sync in its write path. LevelDB 1.20's CompactRange calls
  * TEST_CompactMemTable before it looks at the range (db_impl.cc): it waits until the memtable is a synced table that
  * the synced manifest names. It reports no error, but after a failure every later write fails, so one write is made to
- * detect it.
+ * detect it. It also skips the flush if a concurrent write takes the request into its own batch. Only a flush removes
+ * the write-ahead log, so it is repeated until that is gone.
  */
 export async function flushDatabase(database: StateDatabase): Promise<void> {
-  await database.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);
-  await database.put(FLUSHED_KEY, new Uint8Array(0));
+  const unflushed = await logNames(database.location);
+  for (let tries = 0; tries < FLUSH_TRIES; tries += 1) {
+    await database.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);
+    await database.put(FLUSHED_KEY, new Uint8Array(0));
+    if (!(await logNames(database.location)).some((name) => unflushed.includes(name))) return;
+  }
+  throw new Fault('diskFailed', `LevelDB does not remove its write-ahead log in ${database.location}`);
 }
 
 export async function* readRows(database: StateDatabase, range: RowRange): AsyncGenerator<Row> {

@@ -38,7 +38,8 @@ export async function trimToPrefix(folder: string): Promise<void> {
   }
 }
 
-async function logNames(folder: string): Promise<readonly string[]> {
+/** The write-ahead logs of a database, oldest first. */
+export async function logNames(folder: string): Promise<readonly string[]> {
   try {
     const names = (await readdir(folder)).filter((name) => LOG_NAME.test(name));
     return names.sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));

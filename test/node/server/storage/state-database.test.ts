@@ -1,4 +1,5 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { flushDatabase, openStateDatabase } from '../../../../node/server/storage/state-database.ts';
 import { openStateStore } from '../../../../node/server/storage/state-store.ts';
 import type { Incarnation, NodeId } from '../../../../src/base/ids.ts';
 import type { EndedAttempt } from '../../../../src/jobs/job.ts';
@@ -68,4 +69,15 @@ describe("the location of a job's log", () => {
     expect(await store.get('log', logKey(A, 1))).toEqual(PLACE);
     await store.close();
   });
+});
+
+test('a flush that LevelDB has skipped is repeated, but not forever', async () => {
+  await using database = await openStateDatabase(await tempFolder());
+  await database.put('key', new Uint8Array(2_000_000));
+  const compact = vi.spyOn(database, 'compactRange').mockResolvedValueOnce();
+  await flushDatabase(database);
+  expect(compact).toHaveBeenCalledTimes(2);
+  expect(Number(database.getProperty('leveldb.approximate-memory-usage'))).toBeLessThan(1_000_000);
+  compact.mockResolvedValue();
+  await expect(flushDatabase(database)).rejects.toMatchObject({ code: 'diskFailed' });
 });
