@@ -1,6 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { statfs } from 'node:fs/promises';
 import { Level } from 'level';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 import { IDLE_CHANNEL } from '../threads/idle-memory.ts';
 import { storageError } from './storage-error.ts';
 
@@ -26,6 +27,9 @@ const OPEN_FILES = 256;
 const FLUSH_BYTES_MIN = 1024 * 1024;
 /** LevelDB refuses all writes after one has failed, so a flush that is not necessary needs this many buffers of room. */
 const FLUSH_ROOM_BUFFERS = 16;
+
+/** A flush occupies a thread of the pool that also syncs the Raft log, so they run one after another. */
+const flushes = new Semaphore(1);
 
 /** @throws Fault, Rejection `conflict` when another process has opened it */
 export async function openDatabase<Key extends string | Uint8Array>(
@@ -63,7 +67,7 @@ function flushWhenIdle<Key>(database: Database<Key>, location: string, options: 
     flushedBytes = usedBytes();
   };
   // The next write reports a failure of the disk.
-  const onIdle = (): void => void flush().catch(() => undefined);
+  const onIdle = (): void => void flushes.run(flush).catch(() => undefined);
   subscribe(IDLE_CHANNEL, onIdle);
   database.once('closing', () => unsubscribe(IDLE_CHANNEL, onIdle));
 }

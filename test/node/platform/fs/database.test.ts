@@ -2,7 +2,7 @@ import { channel } from 'node:diagnostics_channel';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openDatabase } from '../../../../node/platform/fs/database.ts';
 import { IDLE_CHANNEL } from '../../../../node/platform/threads/idle-memory.ts';
 
@@ -30,7 +30,22 @@ describe.each([
     expect((await database.get(key))?.length).toBe(2 * MIB);
   });
 
-  it('can be closed while it does so', async () => {
+  it('waits for the flush of another database', async () => {
+    const databases = [(await openFilled()).database, (await openFilled()).database];
+    const steps: string[] = [];
+    for (const database of databases) {
+      const compact = database.compactRange.bind(database) as (...range: unknown[]) => Promise<void>;
+      vi.spyOn(database, 'compactRange').mockImplementation(async (...range: unknown[]) => {
+        steps.push('start');
+        await compact(...range);
+        steps.push('end');
+      });
+    }
+    channel(IDLE_CHANNEL).publish(null);
+    await expect.poll(() => steps).toEqual(['start', 'end', 'start', 'end']);
+  });
+
+  it('can be closed during a flush', async () => {
     const { database, open } = await openFilled();
     channel(IDLE_CHANNEL).publish(null);
     await database.close();
