@@ -33,8 +33,8 @@ export async function uploadFolder(
 
 /**
  * Creates a folder with the output files of a job, completely or not at all. Missing folders above it are created too.
- * @throws an error with the `code` `wrongState` if the job has not ended and has no outputs yet; an error if the folder
- * exists, an error of the file system or one of the client, such as `gone` for outputs that were not kept
+ * @throws an error with the `code` `wrongState` if the job has not ended, or `gone` if its outputs were not kept; an
+ * error if the folder exists, an error of the file system or one of the client
  */
 export async function downloadOutputs(
   client: QuorateClient,

@@ -44,7 +44,20 @@ export async function writeTree<Item extends TreeItem>(
     await writeFile(join(folder, item.path), bytes, { flag: 'wx', mode });
     onWritten();
   };
-  await Readable.from(files()).forEach(write, { concurrency: READ_AT_ONCE });
+  const source = files();
+  const writing = new Set<Promise<void>>();
+  const track = (item: Item): Promise<void> => {
+    const written = write(item).finally(() => writing.delete(written));
+    writing.add(written);
+    return written;
+  };
+  try {
+    await Readable.from(source).forEach(track, { concurrency: READ_AT_ONCE });
+  } finally {
+    // After an error the caller removes the folder, so nothing may still be written to it.
+    await source.return();
+    await Promise.allSettled(writing);
+  }
   for (const { path, target = '' } of links) await symlink(target, join(folder, path));
 }
 
@@ -71,11 +84,11 @@ interface Destination extends CallOptions {
 
 /**
  * The outputs to download. They name their attempt, because another one may start during the download.
- * @throws Rejection `wrongState` if the job has not ended and has no outputs yet
+ * @throws Rejection `wrongState` if the job or the attempt has not ended, `gone` if its outputs were not kept
  */
 export function outputsOf(client: QuorateClient, job: JobView, wanted?: number): Outputs {
   const found = attemptOutputs(job, wanted);
-  if (found.state === 'pending') throw found.rejection;
+  if (found.state !== 'known') throw found.rejection;
   const attempt = wanted ?? job.attempts.at(-1)?.attempt;
   return { client, id: job.id, query: attempt === undefined ? {} : { attempt } };
 }

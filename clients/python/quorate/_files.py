@@ -64,7 +64,7 @@ class Files:
     def download(self, job: str, folder: str | os.PathLike[str], *, attempt: int | None = None) -> None:
         """Creates a new folder with the output files of a job, completely or not at all.
 
-        Raises QuorateError if the job has not ended and has no outputs yet, and ApiError `gone` if they were not kept.
+        Raises QuorateError if the job has not ended, and ApiError `gone` if its outputs were not kept.
         """
         target = Path(folder)
         if os.path.lexists(target):
@@ -92,13 +92,11 @@ class Files:
 
 def _attempt_to_download(job: Job, wanted: int | None) -> int | None:
     """Names the attempt, because another one may start during the download."""
-    attempt = next((one for one in reversed(job["attempts"]) if wanted in (None, one["attempt"])), None)
-    if attempt is None and wanted is not None:
-        return wanted
-    ended_at = job["finalAt"] if attempt is None or wanted is None else attempt["endedAt"]
-    if ended_at is None and not (attempt and attempt["outputs"]):
-        raise QuorateError(f"job {job['id']} has no outputs yet: it has not ended")
-    return None if attempt is None else attempt["attempt"]
+    attempts = [one for one in job["attempts"] if wanted in (None, one["attempt"])]
+    has_ended = job["finalAt"] is not None if wanted is None else all(one["endedAt"] for one in attempts)
+    if not has_ended:
+        raise QuorateError(f"job {job['id']} has not ended")
+    return attempts[-1]["attempt"] if attempts else wanted
 
 
 def _output_request(job: str, path: str, attempt: int | None) -> Request:

@@ -79,7 +79,7 @@ def test_a_folder_returns_as_it_was_uploaded(client: Client, tmp_path: Path) -> 
 
 def test_does_not_download_an_empty_folder_instead_of_missing_outputs(client: Client, tmp_path: Path) -> None:
     running = client.jobs.submit({"command": ["sleep", "600"], "outputs": ["a"]})["id"]
-    with pytest.raises(QuorateError, match="it has not ended"):
+    with pytest.raises(QuorateError, match="has not ended"):
         client.files.download(running, tmp_path / "out")
     client.jobs.cancel(running)
     clash = client.jobs.submit({"command": ["sh", "-c", 'touch a "$QUORATE_OUTPUTS/a"'], "outputs": ["a"]})["id"]

@@ -31,7 +31,7 @@ export const listOutputs = endpoint({
   responses: {
     200: {
       description:
-        'The output files, each folder before its contents. Until there are any, the list of an unfinished job is empty and its archive is refused with `wrongState`. Outputs that were not kept are `gone`.',
+        'The output files, each folder before its contents. The list of an unfinished job may be empty, and its archive is refused with `wrongState`. Outputs that were not kept are `gone`.',
       schema: outputsView,
     },
   },

@@ -4,26 +4,24 @@ import type { AttemptView, JobView } from './views.ts';
 /** Stored attempts are recognized by this text in their reason, so it must not change. */
 export const OUTPUTS_NOT_KEPT = 'its outputs could not be kept';
 
-export type AttemptOutputs =
-  /** Null: the attempt has left no files, or there was no such attempt. */
-  | { readonly state: 'known'; readonly outputs: AttemptView['outputs'] }
-  /** `pending`: there may be some later. `notKept`: the attempt may have left files that the cluster does not have. */
-  | { readonly state: 'pending' | 'notKept'; readonly rejection: Rejection };
+export type AttemptOutputs = { readonly outputs: AttemptView['outputs'] } & (
+  | { readonly state: 'known' }
+  /** `pending`: others may follow. `notKept`: the attempt may have left files that the cluster does not have. */
+  | { readonly state: 'pending' | 'notKept'; readonly rejection: Rejection }
+);
 
 /**
- * The outputs of an attempt, or why there are none to read. A view has null for all of these cases.
- * @param wanted the number of the attempt; default: the last
+ * The outputs of an attempt, and why they are not the result if they are not. A view does not distinguish these cases.
+ * @param wanted the number of the attempt; default: the last, which is the result only once the job has ended
  */
 export function attemptOutputs({ id, attempts, finalAt }: JobView, wanted?: number): AttemptOutputs {
   const attempt = attempts.findLast((one) => wanted === undefined || one.attempt === wanted);
-  if (attempt?.outputs) return { state: 'known', outputs: attempt.outputs };
-  if ((wanted === undefined ? finalAt : attempt?.endedAt) === null) {
-    const rejection = new Rejection('wrongState', `job ${id} has no outputs yet: it has not ended`);
-    return { state: 'pending', rejection };
-  }
-  if (attempt === undefined || !mayHaveLostOutputs(attempt)) return { state: 'known', outputs: null };
+  const outputs = attempt?.outputs ?? null;
+  if ((wanted === undefined ? finalAt : attempt?.endedAt) === null)
+    return { outputs, state: 'pending', rejection: new Rejection('wrongState', `job ${id} has not ended`) };
+  if (outputs !== null || attempt === undefined || !mayHaveLostOutputs(attempt)) return { outputs, state: 'known' };
   const message = `attempt ${attempt.attempt} of job ${id} has no stored outputs: ${attempt.reason ?? attempt.state}`;
-  return { state: 'notKept', rejection: new Rejection('gone', message) };
+  return { outputs, state: 'notKept', rejection: new Rejection('gone', message) };
 }
 
 function mayHaveLostOutputs({ state, reason, startedAt, exitCode, signal }: AttemptView): boolean {

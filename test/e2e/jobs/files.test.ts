@@ -96,7 +96,7 @@ describe('the files of a job', () => {
       expect([code, stderr]).toEqual([4, expect.stringMatching(/its outputs could not be kept: .*twice.* \(gone\)/)]);
     }
     const download = downloadOutputs(await clientAt(1), id, join(folder, 'back'));
-    await expect(download).rejects.toMatchObject({ name: 'ApiError', code: 'gone' });
+    await expect(download).rejects.toMatchObject({ code: 'gone' });
     expect(await readdir(folder)).toEqual([]);
   });
 

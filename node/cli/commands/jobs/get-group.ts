@@ -14,8 +14,6 @@ import { downloadFolder } from '../../terminal/transfers.ts';
 import { jobsOfGroup } from './jobs-of-group.ts';
 import { outputRow, printFile } from './output-files.ts';
 
-const REMOVAL_RETRIES = 5;
-
 interface GroupRequest {
   readonly group: string;
   /** The only file to get of each job. */
@@ -34,7 +32,7 @@ export async function getOfGroup(
   const isListing = path === undefined && output === undefined;
   const missing = new MissingOutputs(context);
   await missing.reportJobs(all, isListing);
-  const stored = all.filter(({ attempts }) => attempts.at(-1)?.outputs);
+  const stored = all.filter(({ finalAt, attempts }) => finalAt !== null && attempts.at(-1)?.outputs);
   let jobs = stored.map((job) => outputsOf(client, job));
   if (isListing) return await listOutputs(context, jobs, missing);
   if (path !== undefined) jobs = await jobsWithFile(jobs, path, missing);
@@ -50,8 +48,7 @@ export async function getOfGroup(
           const folder = join(parent, job.id);
           await mkdir(folder);
           const written = writeOutputs(job, { folder, signal, onWritten, only: path });
-          // Other files of the job may still be being created.
-          if (await missing.isGone(job, written)) await rm(folder, { recursive: true, maxRetries: REMOVAL_RETRIES });
+          if (await missing.isGone(job, written)) await rm(folder, { recursive: true });
         }
       },
     });

@@ -5,6 +5,7 @@ import { modeOf, type Outputs, outputsOf, writeOutputs } from '../../../client/w
 import { writeWhole } from '../../../client/write-whole.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
+import { omitUndefined } from '../../flags/flag-values.ts';
 import { resolveJobId } from '../../flags/resolve-id.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
@@ -29,9 +30,10 @@ export const get: Action<typeof GET> = async (context, { id: text, path }, optio
   if (path !== undefined) expectTextFormat(context);
   const view = await client.jobs.get(await resolveJobId(client, text));
   const found = attemptOutputs(view, options.attempt);
-  if (path === undefined && output === undefined && found.state === 'pending')
-    return { text: outputsTable([]), note: found.rejection.message };
-  if (found.state === 'notKept') throw found.rejection;
+  if (path === undefined && output === undefined && found.state === 'pending') {
+    const query = omitUndefined({ attempt: options.attempt });
+    return { ...(await listOutputs(context, { client, id: view.id, query })), note: found.rejection.message };
+  }
   const job = outputsOf(client, view, options.attempt);
   if (path === undefined) {
     if (output === undefined) return listOutputs(context, job);
@@ -39,9 +41,7 @@ export const get: Action<typeof GET> = async (context, { id: text, path }, optio
       count: async (signal) => (await client.jobs.outputs(job.id, { limit: 1, ...job.query }, { signal })).entries,
       writeTo: (folder, signal, onWritten) => writeOutputs(job, { folder, signal, onWritten }),
     });
-    return found.state === 'known' && found.outputs === null
-      ? { note: `job ${job.id} has left no outputs` }
-      : EXIT.done;
+    return found.outputs === null ? { note: `job ${job.id} has left no outputs` } : EXIT.done;
   }
   await (output === undefined ? printFile(context, job, path) : downloadFile(context, job, path, output));
   return EXIT.done;
@@ -53,11 +53,7 @@ async function listOutputs({ print }: ActionContext, { client, id, query }: Outp
     await print({ value: item });
     rows.push(outputRow(item));
   }
-  return { text: outputsTable(rows) };
-}
-
-function outputsTable(rows: string[][]): Result['text'] {
-  return (columns) => table(['SIZE', 'PATH'], rows, columns);
+  return { text: (columns) => table(['SIZE', 'PATH'], rows, columns) };
 }
 
 function downloadFile(context: ActionContext, job: Outputs, path: string, output: string) {

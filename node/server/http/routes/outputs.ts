@@ -21,6 +21,8 @@ const STEPS_PER_TURN = 1000;
 /** Every file of an archive gets this time: a tree has no times, and equal trees must give equal archives. */
 const MADE_AT = new Date(0);
 
+const NO_OUTPUTS = 'the job has left no outputs: no file matched an --output, or it had none';
+
 interface OutputBlobs extends Pick<ServedBlobs, 'open'> {
   readonly folders: TreeFolders;
 }
@@ -36,7 +38,7 @@ export function outputRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
 function listRoute(core: Core, blobs: OutputBlobs): Route {
   return handle(listOutputs, async ({ params, query }) => {
     const found = findOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
-    const outputs = found.state === 'known' ? found.outputs : null;
+    const { outputs } = found;
     const { cursor, limit, path, format } = query;
     if (path !== undefined) {
       const item = toItem({ kind: 'file', ...(await findFile(blobs, found, path)), path });
@@ -97,11 +99,9 @@ async function* walk({ folders }: OutputBlobs, outputs: Outputs | null, skip = 0
 
 /** Reads only the folders on the path. @throws Rejection `notFound` unless it is a file */
 async function findFile({ folders }: OutputBlobs, found: AttemptOutputs, path: string): Promise<FileNode> {
-  // Not `gone`: released Python clients expect this code for the result of a failed call.
-  if (found.state !== 'known') throw new Rejection('notFound', found.rejection.message);
   const { outputs } = found;
-  if (outputs === null)
-    throw new Rejection('notFound', 'the job has left no outputs: no file matched an --output, or it had none');
+  // Never `gone`: released Python clients expect this code for the result of a failed call.
+  if (outputs === null) throw new Rejection('notFound', found.state === 'known' ? NO_OUTPUTS : found.rejection.message);
   let folder: BlobName = parseName(outputs.rootDigest);
   const names = path.split('/');
   const last = names.pop();

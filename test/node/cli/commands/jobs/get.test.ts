@@ -48,10 +48,17 @@ describe('quorate get', () => {
     expect(await readFile(join(all, 'notes'), 'utf8')).toBe('notes');
   });
 
-  it('creates no folder for a job that has not ended', async () => {
-    cli.api.handler = (_request, response) => answerJson(response, jobView({ state: 'running' }));
+  it.each([
+    jobView({ state: 'running' }),
+    jobView({
+      state: 'queued',
+      attempts: [attemptView({ state: 'preempted', outputs: { rootDigest: 'sha256:x', entries: 1, bytes: 1 } })],
+    }),
+  ])('creates no folder for a job that is $state', async (job) => {
+    cli.api.handler = ({ path }, response) =>
+      answerJson(response, path.endsWith(JOB_ID) ? job : { items: [], nextCursor: null });
     const { code, stderr } = await cli.quorate(['get', JOB_ID, '-o', join(cli.folder, 'all')]);
-    expect([code, stderr]).toEqual([4, expect.stringContaining('it has not ended (wrongState)')]);
+    expect([code, stderr]).toEqual([4, expect.stringContaining('has not ended (wrongState)')]);
     expect(await readdir(cli.folder)).toEqual([]);
     expect(await cli.quorate(['get', JOB_ID])).toMatchObject({ code: 0, stderr: expect.stringContaining('not ended') });
   });
