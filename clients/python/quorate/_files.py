@@ -15,7 +15,7 @@ from ._calls import call, pages, read_json
 from ._errors import ProtocolError, QuorateError
 from ._transport import Request, Transport, segment
 from ._trees import CHUNK_BYTES, Blob, blob_of, chunks_of, scan
-from .types import Job, OutputEntry
+from .types import Attempt, Job, OutputEntry
 
 SMALL_BLOB_BYTES = 256 * 1024
 BATCH_BYTES = 2 * 1024 * 1024
@@ -64,13 +64,19 @@ class Files:
     def download(self, job: str, folder: str | os.PathLike[str], *, attempt: int | None = None) -> None:
         """Creates a new folder with the output files of a job, completely or not at all.
 
-        Raises QuorateError if the job has not ended, and ApiError `gone` if its outputs were not kept.
+        Raises QuorateError if the job has not ended, or if its outputs were not kept.
         """
         target = Path(folder)
         if os.path.lexists(target):
             raise FileExistsError(f"{target} exists already")
-        attempt = _attempt_to_download(call(self._transport, "GET", f"/v1/jobs/{segment(job)}"), attempt)
+        ended = _ended_attempt(call(self._transport, "GET", f"/v1/jobs/{segment(job)}"), attempt)
+        # The attempt is named, because another one may start during the download.
+        attempt = attempt if ended is None else ended["attempt"]
         items = list(self.outputs(job, attempt=attempt))
+        # Members of 0.3.0 and earlier answer with an empty list instead of `gone`.
+        if ended is not None and ended["outputs"] is None and _may_have_lost_outputs(ended):
+            why = ended["reason"] or ended["state"]
+            raise QuorateError(f"attempt {attempt} of job {job} has no stored outputs: {why}")
         with tempfile.TemporaryDirectory(prefix=".quorate-", dir=target.parent) as temporary:
             root = Path(temporary, "outputs")
             root.mkdir()
@@ -90,13 +96,21 @@ class Files:
             root.rename(target)
 
 
-def _attempt_to_download(job: Job, wanted: int | None) -> int | None:
-    """Names the attempt, because another one may start during the download."""
+def _ended_attempt(job: Job, wanted: int | None) -> Attempt | None:
+    """Returns the wanted or the last attempt, or None if there was no such attempt."""
     attempts = [one for one in job["attempts"] if wanted in (None, one["attempt"])]
     has_ended = job["finalAt"] is not None if wanted is None else all(one["endedAt"] for one in attempts)
     if not has_ended:
         raise QuorateError(f"job {job['id']} has not ended")
-    return attempts[-1]["attempt"] if attempts else wanted
+    return attempts[-1] if attempts else None
+
+
+def _may_have_lost_outputs(attempt: Attempt) -> bool:
+    """The rule by which a node answers `gone`."""
+    if attempt["state"] in ("lost", "preempted") or "its outputs could not be kept" in (attempt["reason"] or ""):
+        return True
+    is_stopped = attempt["state"] in ("cancelled", "timedOut") and attempt["startedAt"] is not None
+    return is_stopped and attempt["exitCode"] is None and attempt["signal"] is None
 
 
 def _output_request(job: str, path: str, attempt: int | None) -> Request:

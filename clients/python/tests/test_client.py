@@ -248,6 +248,30 @@ def test_leaves_nothing_of_a_bad_download(node: FakeNode, tmp_path: Path, case: 
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.parametrize(
+    ("end", "is_lost"),
+    [
+        ({"state": "failed", "reason": "its outputs could not be kept: full"}, True),
+        ({"state": "lost"}, True),
+        ({"state": "timedOut"}, True),
+        ({"state": "timedOut", "signal": "SIGTERM"}, False),
+        ({"state": "failed", "exitCode": 1}, False),
+    ],
+)
+def test_does_not_trust_the_empty_list_of_an_old_member(
+    node: FakeNode, tmp_path: Path, end: dict[str, object], is_lost: bool
+) -> None:
+    at = "2026-01-01T00:00:00.000Z"
+    attempt = {**dict.fromkeys(["outputs", "reason", "exitCode", "signal"]), "attempt": 1, "startedAt": at, **end}
+    node.responses = [response({"finalAt": at, "attempts": [attempt]}), response({"items": [], "nextCursor": None})]
+    if is_lost:
+        with pytest.raises(QuorateError, match="has no stored outputs"):
+            Client(node.url).files.download("a", tmp_path / "out")
+    else:
+        Client(node.url).files.download("a", tmp_path / "out")
+    assert (tmp_path / "out").exists() != is_lost
+
+
 def test_refuses_to_upload_a_pipe(node: FakeNode, tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe")
     with pytest.raises(QuorateError, match="pipe: it is not a file"):
