@@ -70,7 +70,7 @@ spec:
                 matchLabels: { app.kubernetes.io/name: quorate }
       containers:
         - name: quorate
-          image: quorate:0.4.0
+          image: quorate:0.5.0
           command: [tini, --, sh, -c]
           # Only quorate-0 creates a cluster, and only while there is no join token. With one, a pod that lost its volume
           # joins as a new member; it also asks the first pods, because the node that made the token may be gone.

@@ -16,6 +16,7 @@ const LEVELS: readonly ClusterLevel[] = [
   { level: 2, version: '0.2.0' },
   { level: 3, version: '0.3.0' },
   { level: 4, version: '0.4.0' },
+  { level: 5, version: '0.5.0' },
 ];
 
 interface ClusterLevel {

@@ -8,6 +8,7 @@ import { MachineOffer } from '../../../../node/worker/machine/machine-offer.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
 import { type Device, deviceLabels } from '../../../../src/resources/devices.ts';
+import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import { startAdbServer } from '../../../support/android/adb-server.ts';
 
 const NEVER_MS = 3_600_000;
@@ -99,7 +100,10 @@ it('marks all devices while one is exposed, and offers them only where plain pro
   const warnings = new NodeWarnings(logger);
   const dependencies = { engine: new EngineCheck(async () => {}), adb: watch, warnings, logger };
   const offer = (...isolations: Isolation[]) =>
-    new MachineOffer(dependencies, { isolations, namedIsolations: [] }).review({ isolations, missing: {} }, 4).android;
+    new MachineOffer(dependencies, { isolations, namedIsolations: [] }).review(
+      { isolations, missing: {} },
+      LATEST_LEVEL,
+    ).android;
   for (const serial of ['a', 'emulator-5554']) adb.plug(serial);
   await expect.poll(serials).toHaveLength(2);
   expect(offer('process', 'sandbox')).toMatchObject({ isExposed: true, devices: { length: 2 } });
