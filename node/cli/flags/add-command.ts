@@ -58,6 +58,8 @@ function addLeaf(
   }
   addFlags(command, { ...(leaf.connectionFlags !== false && CONNECTION_FLAGS), ...leaf.flags });
   command.action(async () => {
+    // Only the arguments of the program still contain a `--` that precedes the operands.
+    if (leaf.asksForHelp?.(command.args) === true && !program.args.includes('--')) command.help();
     const { action, name } = await load();
     const options = { ...program.opts(), ...optionsOf(command) };
     const own = actionContext(context, options['json'] === true ? 'json' : 'text');

@@ -17,6 +17,8 @@ export interface LeafDeclaration {
   readonly connectionFlags?: false;
   /** Flags after the first operand are operands too, because they belong to another program. */
   readonly passThrough?: true;
+  /** With `passThrough`: whether operands that were typed without `--` ask for the help of this command. */
+  readonly asksForHelp?: (operands: readonly string[]) => boolean;
   /** This subcommand runs if none is named. */
   readonly isDefault?: boolean;
   /** The command to use instead. Help and completion omit this one. */
