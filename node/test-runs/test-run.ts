@@ -18,16 +18,18 @@ import { androidFramework } from './frameworks/android/android.ts';
 import type { Configured, Framework } from './frameworks/common/framework.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
-import { doubtsAbout, expectAllTests, hintsFor, noticesOf } from './project/differences.ts';
+import { shortHash } from './history/segment-store.ts';
+import { hintsFor, noticesOf } from './project/differences.ts';
 import { findEnclosingJob } from './project/enclosing-job.ts';
 import { locateProject, type ProjectLocation } from './project/locate-project.ts';
 import { findNamedFiles, findProjectFiles, type ProjectRequest } from './project/project-files.ts';
 import { RunSecrets } from './project/run-secrets.ts';
-import { maskReport } from './record/mask-results.ts';
+import { maskNames, maskReport } from './record/mask-results.ts';
 import { asNote } from './record/results-builder.ts';
 import { type RunEnd, RunRecorder } from './record/run-recorder.ts';
 import { clearReports, type ReportTargets, writeReports } from './reports/write-reports.ts';
 import { failedAttempts, nameSome, plainAttemptText } from './results/describe-case.ts';
+import { checkSkipLimit, describeLostTests, findLostTests } from './results/lost-tests.ts';
 import { shortestPossibleMs, type RunReport, type TestRunListener } from './results/run-report.ts';
 import { readQuarantine } from './settings/quarantine.ts';
 import type { TestRunSettings } from './settings/settings.ts';
@@ -82,7 +84,7 @@ export async function openTestRun(dependencies: TestRunDependencies, settings: T
     name,
     list,
     split,
-    exclude: settings.exclude,
+    patterns: settings.patterns,
     needsList: settings.filter !== undefined || quarantineFile !== undefined,
     env: { ...env, ...settings.workers.env },
   };
@@ -145,14 +147,15 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
   try {
     const site = new AsyncDisposableStack();
     const observed = { ...run, dependencies: { ...dependencies, onEvent } };
-    const results = await execute(observed, { coverage, recorder, history }, cleanup.use(site), stop);
+    const { results, isBaseline } = await execute(observed, { coverage, recorder, history }, cleanup.use(site), stop);
     // The site closes meanwhile. The result does not wait for that, which takes long if a node is frozen.
     cleanup.adopt(site.disposeAsync(), (closed) => closed).catch(() => undefined);
     const report = maskReport({ ...results, ...(notices.size > 0 && { notices: [...notices] }) }, secrets);
     const page = await writeReports(report, targets);
     for (const event of await coverage.write(targets.folder)) dependencies.onEvent(event);
     const end = { ...endOf(run, report), written: { report, folder: targets.folder } };
-    await Promise.all([(await history)?.record(report), recorder?.finish(end)]);
+    const selection = isBaseline ? selectionOf(run) : undefined;
+    await Promise.all([(await history)?.record(report, selection), recorder?.finish(end)]);
     dependencies.onEvent({ kind: 'finished', report, page });
     return report;
   } catch (error) {
@@ -197,19 +200,24 @@ interface Records {
   readonly history: Promise<SuiteHistory> | null;
 }
 
+interface Executed {
+  readonly results: RunReport;
+  /** Whether the next run is compared with this one, to find the tests that it has lost. */
+  readonly isBaseline: boolean;
+}
+
 async function execute(
   run: TestRun,
   { coverage, recorder, history }: Records,
   cleanup: AsyncDisposableStack,
   signal: AbortSignal,
-): Promise<RunReport> {
+): Promise<Executed> {
   const { dependencies, settings, framework, suite, branch } = run;
   const { setup, device } = settings.workers;
   const [startedAt, began] = [new Date().toISOString(), performance.now()];
   const now = (): number => Math.round(performance.now() - began);
   const project = projectRequestOf(run, signal);
   const files = settings.android ? findNamedFiles(project) : await findProjectFiles(project);
-  expectAllTests(project, files);
   const notify = (texts: readonly string[]): void =>
     texts.forEach((text) => dependencies.onEvent({ kind: 'notice', text }));
   const explain = (error: unknown): never => {
@@ -241,14 +249,14 @@ async function execute(
     .catch(explain);
   await recorder?.checkCancelled();
   notify(await returned.finish());
+  if (scheduler.conclusion() === 'passed') notify(quarantineNotices(scheduler));
+  const isBaseline = !signal.aborted && checkLostTests(run, scheduler, await history);
   const report = scheduler.report();
   const failures = report.cases
     .filter(({ verdict }) => verdict === 'failed')
     .map((one) => plainAttemptText(failedAttempts(one)[0]).details);
-  const result = signal.aborted ? 'interrupted' : scheduler.conclusion();
-  const doubts = result === 'passed' ? doubtsAbout(report.cases, project, files) : [];
-  notify([...hintsFor(project, files, failures.join('\n')), ...doubts]);
-  return {
+  notify(hintsFor(project, files, failures.join('\n')));
+  const results: RunReport = {
     suite,
     branch,
     command: settings.command,
@@ -256,9 +264,43 @@ async function execute(
     startedAt,
     totalMs: now(),
     lowerBoundMs: shortestPossibleMs(report),
-    result: doubts.length > 0 ? 'incomplete' : result,
+    result: signal.aborted ? 'interrupted' : scheduler.conclusion(),
     ...report,
   };
+  return { results, isBaseline };
+}
+
+function quarantineNotices(scheduler: Scheduler): readonly string[] {
+  const ids = scheduler.unconfirmedQuarantines().map(({ id }) => id);
+  if (ids.length === 0) return [];
+  return [
+    `${nameSome(ids)} cannot run without the quarantined cases, so these could hide an error that is not reported`,
+  ];
+}
+
+/**
+ * Reports the tests that ran last time and not now, and fails the run if it exceeds `--max-skipped`.
+ * @returns whether the run can be the baseline of the next. One that exceeds the limit cannot, or repeating it would pass
+ */
+function checkLostTests(run: TestRun, scheduler: Scheduler, history: SuiteHistory | null): boolean {
+  const report = scheduler.report();
+  // The cases of a test that has not run are unknown.
+  if (report.cases.some(({ verdict }) => verdict === 'notRun')) return false;
+  // The history has the names with their secrets masked.
+  const cases = report.cases.map((one) => maskNames(one, run.secrets));
+  const lost = findLostTests(history?.casesOfLastRun(selectionOf(run)) ?? [], { ...report, cases });
+  for (const text of describeLostTests(lost)) run.dependencies.onEvent({ kind: 'notice', text });
+  const excess = checkSkipLimit(cases, lost, run.settings.maxSkipped ?? Infinity);
+  if (excess !== null) scheduler.fail({ pool: report.tests[0]?.pool ?? '' }, excess);
+  return excess === null;
+}
+
+/** Runs with another command or other filters are meant to have other tests, so only those with equal ones are compared. */
+function selectionOf({ settings }: TestRun): string {
+  const { command, list, patterns, marathonFilters, poolBy, android } = settings;
+  return shortHash(
+    JSON.stringify([command, list, patterns, marathonFilters, poolBy, android?.outputs, android?.listingArgs]),
+  );
 }
 
 function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectRequest {
@@ -317,7 +359,8 @@ function schedule(run: TestRun, listed: readonly Test[], { pools, slots }: Site,
 }
 
 /** A command that runs whole may contain the selected tests, so it stays. */
-function applyFilters(run: TestRun, listed: readonly Test[], { isOneTest, wholeParts }: Configured): readonly Test[] {
+function applyFilters(run: TestRun, listed: readonly Test[], configured: Configured): readonly Test[] {
+  const { isOneTest, wholeParts, filteredLater } = configured;
   const { filter, isExcluded, quarantineFile } = run.settings;
   const isSingle = run.framework.isOneTest ?? isOneTest;
   const isWhole = ({ id }: Test): boolean => isSingle ?? wholeParts?.includes(id) ?? false;
@@ -330,5 +373,7 @@ function applyFilters(run: TestRun, listed: readonly Test[], { isOneTest, wholeP
     notify(`the quarantine does not apply to single cases of ${what}; skip those, or quarantine the whole command`);
   if (filter === undefined) return listed;
   notify(`filters do not apply to ${what}; select tests with the arguments of the command`);
-  return [...kept, ...filter(listed.filter((test) => !isWhole(test)))];
+  const undecided = new Set(filteredLater);
+  const candidates = listed.filter((test) => undecided.has(test.id) && !isExcluded?.(test));
+  return [...new Set([...kept, ...filter(listed.filter((test) => !isWhole(test))), ...candidates])];
 }

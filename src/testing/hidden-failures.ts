@@ -1,5 +1,5 @@
 import type { BatchOutcome } from './batch-outcome.ts';
-import { failedPatterns, keepsFailing, type Member } from './task.ts';
+import { failedPatterns, type Member } from './task.ts';
 import type { TestResult } from './test.ts';
 import { hasFailure, isWhollyQuarantined, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
@@ -16,34 +16,17 @@ export function noteEvidence(
     const doubt = result.mayHideError ?? ((hasFailed ?? end !== 'exited') && mayHideError);
     if (hasOmitted && !hasFailure(result) && lacksCases(result, member.runs)) member.evidence = 'omittedTooMuch';
     else if (!doubt || (doubt === 'inUnit' && !hasFailure(result))) member.evidence = 'complete';
-    else if (member.evidence === 'none' && (doubt === 'inUnit' || result.cases.some(({ isSummary }) => isSummary)))
-      member.evidence = 'failedAlone';
   }
 }
 
 /**
- * A quarantine excuses a failed process only if another has passed without the quarantined failures: one with the rest
- * of the test if only cases are quarantined, and otherwise any process of the same command.
- * @returns one line for each test for which that has not been shown
+ * Whether the test has quarantined cases, and its other cases were not seen to pass in a process without a failure.
+ * The exit code that the quarantined cases explain could then have a second cause.
  */
-export function unprovenExcuses(members: readonly Member[], rules: VerdictRules): readonly string[] {
-  const passedParts = new Set(members.flatMap(({ evidence, runs }) => (evidence === 'complete' ? runs[0]?.part : [])));
-  return members.flatMap((member) => {
-    const { test, runs, evidence } = member;
-    if (evidence === 'complete') return [];
-    const isWhole = isWhollyQuarantined(test, rules);
-    if (evidence === 'omittedTooMuch' && !isWhole)
-      return `leaving out the failed cases also leaves out others of ${test.id}, which may hide a failure; give them distinct names, or quarantine all of it`;
-    if (failsInTurns(member, rules))
-      return `${test.id} has failed in each attempt, although in different cases; repair them, or raise --retries`;
-    const cases = judge(test, '', runs, rules);
-    if (!keepsFailing(member) && cases.every(({ verdict }) => verdict !== 'quarantined')) return [];
-    const refusal = `the quarantine does not apply to ${test.id}, because it may hide another failure`;
-    if (!isWhole && (test.name === null || cases.length > 1))
-      return `${refusal}: the test cannot run without its failed cases; skip those, or quarantine all of it`;
-    if (evidence !== 'none' || passedParts.has(runs[0]?.part)) return [];
-    return `${refusal}: no process of its command has passed; run it with a test that passes, or use --exclude`;
-  });
+export function isQuarantineUnconfirmed({ test, runs, evidence }: Member, rules: VerdictRules): boolean {
+  if (evidence === 'complete' || !runs.some(hasFailure) || isWhollyQuarantined(test, rules)) return false;
+  const cases = judge(test, '', runs, rules);
+  return (test.name === null || cases.length > 1) && cases.some(({ verdict }) => verdict === 'quarantined');
 }
 
 /** Whether no attempt has passed and none can omit the failed cases. Each case may still look flaky. */

@@ -27,6 +27,8 @@ export interface CaseReport {
   readonly pool: string;
   readonly file?: string;
   readonly selector?: readonly string[];
+  /** It stands for a failure outside of the cases of its test, as in an import or a hook, and is absent without one. */
+  readonly outside?: true;
   readonly verdict: Verdict;
   /** In the order of their ends. */
   readonly attempts: readonly Attempt[];

@@ -1,7 +1,7 @@
 import { assert } from '../base/errors.ts';
 import { type BatchOutcome, resultsOf, withNoteOnNeighbours } from './batch-outcome.ts';
 import { DividedFailures } from './divided-failures.ts';
-import { noteEvidence, unprovenExcuses } from './hidden-failures.ts';
+import { failsInTurns, isQuarantineUnconfirmed, noteEvidence } from './hidden-failures.ts';
 import { PoolQueue, type QueueOptions, type Selection } from './pool-queue.ts';
 import type { BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
@@ -271,13 +271,16 @@ export class Scheduler {
     if (queue.open > 0 || queue.conclusions().includes('failed') || this.#errors.length > 0) return failures;
     queue.recheck();
     if (queue.open > 0 || queue.conclusions().includes('incomplete')) return failures;
-    const unproven = unprovenExcuses(queue.members, this.#options);
-    if (unproven.length > 0) failures.push(this.#recordError(index, worker.pool, unproven.join('\n')));
+    const neverPassed = this.#failingInTurns(queue).map(
+      ({ test }) =>
+        `${test.id} has failed in each attempt, although in different cases; repair them, or raise --retries`,
+    );
+    if (neverPassed.length > 0) failures.push(this.#recordError(index, worker.pool, neverPassed.join('\n')));
     return failures;
   }
 
-  /** Fails the run because of a process that had no batch. As a rule all workers report the same, so one error is enough. */
-  fail({ pool }: Worker, error: string | null): void {
+  /** Fails the run for a reason outside of its batches. As a rule all workers report the same, so one error is enough. */
+  fail({ pool }: Pick<Worker, 'pool'> & Partial<Worker>, error: string | null): void {
     if (error !== null && this.#errors.length === 0)
       this.#recordError(Math.max(this.#batches.length - 1, 0), pool, error);
   }
@@ -309,6 +312,12 @@ export class Scheduler {
     return ofTests === 'passed' && this.#awaitsCheck ? 'incomplete' : ofTests;
   }
 
+  /** The tests that could not be repeated without their quarantined cases, whose failures may therefore hide another. */
+  unconfirmedQuarantines(): readonly Test[] {
+    const members = [...this.#pools.values()].flatMap((queue) => queue.members);
+    return members.filter((member) => isQuarantineUnconfirmed(member, this.#options)).map(({ test }) => test);
+  }
+
   /** The results so far. */
   report(): Report {
     const pools = [...this.#pools];
@@ -337,8 +346,12 @@ export class Scheduler {
   #conclusionOfTests(): Conclusion {
     const all = new Set(this.#pools.values().flatMap((queue) => queue.conclusions()));
     if (all.has('failed') || this.#outsideOfTests().some(({ verdict }) => verdict === 'failed')) return 'failed';
-    const lacksProof = (queue: PoolQueue): boolean => unprovenExcuses(queue.members, this.#options).length > 0;
-    return all.has('incomplete') || this.#pools.values().some(lacksProof) ? 'incomplete' : 'passed';
+    const lacksPass = this.#pools.values().some((queue) => this.#failingInTurns(queue).length > 0);
+    return all.has('incomplete') || lacksPass ? 'incomplete' : 'passed';
+  }
+
+  #failingInTurns({ members }: PoolQueue): readonly Member[] {
+    return members.filter((member) => failsInTurns(member, this.#options));
   }
 
   /** @returns the tasks that are not meant for the device of this worker, and are queued again for another one */

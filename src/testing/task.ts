@@ -16,10 +16,10 @@ export interface Member {
   /** For each of its rechecks, the patterns of the cases that had failed just before. */
   readonly omitted: (readonly string[])[];
   /**
-   * `complete`: it has run in a process that can hide no failure. `failedAlone`: a hidden failure would be its own.
-   * `omittedTooMuch`: the patterns of failed cases have also matched some that had passed.
+   * `complete`: it has run in a process that can hide no failure. `omittedTooMuch`: the patterns of failed cases have
+   * also matched some that had passed.
    */
-  evidence: 'none' | 'complete' | 'failedAlone' | 'omittedTooMuch';
+  evidence: 'none' | 'complete' | 'omittedTooMuch';
 }
 
 /** A unit in one pool: tests that are scheduled and retried together. */
@@ -96,7 +96,7 @@ export function besideFailure({ members, runs }: Task): readonly Member[] {
 }
 
 /** Leaving out its failed cases has not helped, as when their names differ in each process. */
-export function keepsFailing({ omitted }: Member): boolean {
+function keepsFailing({ omitted }: Member): boolean {
   return omitted.length >= MAX_OMISSIONS;
 }
 

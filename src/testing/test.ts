@@ -65,7 +65,7 @@ export interface TestResult {
   readonly cases: readonly CaseResult[];
   /** The test is not meant for this type of device. The result counts only if no other type runs it. */
   readonly isUnsuited?: true;
-  /** The command of a script that has run it. */
+  /** @deprecated The scheduler does not use it. */
   readonly part?: string;
   /** If its batch has several processes: what applies to its own. */
   readonly mayHideError?: boolean | 'inUnit';

@@ -34,7 +34,7 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
     const relevant = byName.filter(({ run }, at) => at >= first || !run.cases.some(({ pattern }) => pattern));
     const attempts = relevant.flatMap(({ run, cases }) => attemptIn(test, run, cases.get(key), one));
     const verdict = verdictOf(attempts, rules.passes);
-    const { suite, name, file, selector } = one;
+    const { suite, name, file, selector, outside } = one;
     // A failure of a whole suite, such as a package that does not compile, is not that of the test that reports it.
     const owner = one.outside && name === test.suite && test.name !== null ? { ...test, id: name, name: null } : test;
     const isExcused = verdict === 'failed' && rules.isQuarantined(owner, hidesCases ? { ...one, name: test.id } : one);
@@ -44,6 +44,7 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
       name,
       ...(file !== undefined && { file }),
       ...(selector !== undefined && { selector }),
+      ...(outside && { outside }),
       verdict: isExcused ? 'quarantined' : verdict,
       attempts,
     };

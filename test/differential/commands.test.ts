@@ -189,21 +189,16 @@ def absent(session): session.skip("not here")
   });
 });
 
-describe.for(['tox', 'nox'] as const)('a script that hides the output of %s', (tool) => {
-  test('does not pass without an interpreter', needs(tool), async () => {
+describe.for(['tox', 'nox'] as const)('a script that runs %s', (tool) => {
+  test('passes without an interpreter as the tool does, and reports the skip', needs(tool), async () => {
     const files = {
-      run: `VIRTUALENV_NO_SEED=1 ${tool} >/dev/null 2>&1`,
+      run: `VIRTUALENV_NO_SEED=1 ${tool}`,
       'tox.ini': '[tox]\nenv_list = py, py399\nno_package = true\nskip_missing_interpreters = true',
       'noxfile.py':
         'import nox\nnox.options.download_python = "never"\n@nox.session(python="3.99")\ndef absent(session): pass',
     };
-    const { exitCode, error } = await (await suiteOf(files, ['sh', 'run'])).run();
-    expect([exitCode, error]).toEqual([0, expect.stringMatching(/a worker skipped (py399|absent)/)]);
-    const lenient = `PYTHONPATH= TOX_SKIP_MISSING_INTERPRETERS=true ${files.run}`;
-    const unobserved = await suiteOf({ ...files, run: lenient }, ['sh', 'run']);
-    expect((await unobserved.run()).error).toContain(`${tool} has not shown`);
-    if (tool === 'nox') return;
-    const withoutPlugin = await suiteOf({ ...files, run: `PYTHONPATH= ${files.run}` }, ['sh', 'run']);
-    expect((await withoutPlugin.run()).summary).toEqual(['failed sh run#sh run']);
+    const { exitCode, error, summary } = await (await suiteOf(files, ['sh', 'run'])).run();
+    expect({ exitCode, error }).toEqual({ exitCode: 0, error: undefined });
+    expect(summary).toEqual(['passed sh run#sh run', expect.stringMatching(/^skipped sh run#(py399|absent)/)]);
   });
 });

@@ -56,12 +56,12 @@ describe('with CTest', needs('cmake'), () => {
     ['cmake -B own && ctest --test-dir own && ctest --test-dir $OTHER >/dev/null', 1, "is not this run's copy"],
     ['cmake -B own && make -C own test >/dev/null', 0, ''],
     ['cmake -S $OTHER -B $OTHER/build && make -C $OTHER/build test >/dev/null', 1, "is not this run's copy"],
-    ['ninja() { :; }; ninja -C $OTHER test', 1, 'has not shown which build'],
-    ['cmake -S $OTHER -B $OTHER/b && make -C "$OTHER"/b all', 1, "is not this run's copy"],
+    ['if false; then ctest; fi', 0, ''],
+    ['cmake -S $OTHER -B $OTHER/b && make -C "$OTHER"/b all', 0, ''],
     ['cmake -B own && ctest --test-dir own && cd $OTHER && "$QUORATE_CTEST" -Q', 1, "is not this run's copy"],
     ['cmake -B own -DLIBRARY=$OTHER && ctest --test-dir own', 0, ''],
     ['ctest --preset p', 1, "is not this run's copy"],
-    ['cd $OTHER && "$(dirname "$(command -v cmake)")"/ctest -Q', 1, 'has not shown which build'],
+    ['cd $OTHER && "$(dirname "$(command -v cmake)")"/ctest -Q', 1, "is not this run's copy"],
   ])('on a cluster, the script `%s` ends with %d', async (script, code, message) => {
     const other = await projectFolder({ 'CMakeLists.txt': LISTS, 'CTestTestfile.cmake': 'add_test(passes true)' });
     const configurePresets = [{ name: 'p', binaryDir: other.path }];

@@ -20,7 +20,7 @@ async function run(command: string, files: Files, quarantine: string, ...more: s
 const CASES = `describe('a', () => { it('known (1)', () => { throw new Error('no'); }); it('b', () => {}); });`;
 const FAIL_AT_EXIT = `process.on('exit', () => { process.exitCode = 1; })`;
 const EXCUSED = /^0 .*1 quarantined/s;
-const REFUSED = /^1 .*the quarantine does not apply/s;
+const UNCONFIRMED = /^0 .*1 quarantined.*cannot run without the quarantined cases/s;
 const FAILED_OUTSIDE = /^1 .*error outside of the tests/s;
 
 describe('a quarantined case hides no other failure of its process', { timeout: 120_000 }, () => {
@@ -51,15 +51,15 @@ describe('a quarantined case hides no other failure of its process', { timeout: 
 
   test('behind a hook or an equal name', needs('mocha'), async () => {
     const hook = `it('a', () => {}); describe('b', () => { before('known', () => missing()); it('c', () => missing()); });`;
-    expect(await run('mocha', { 'test/a.js': hook }, '*known*')).toMatch(REFUSED);
+    expect(await run('mocha', { 'test/a.js': hook }, '*known*')).toMatch(UNCONFIRMED);
     const twins = { 'test/a.js': `it('x', () => missing())`, 'test/b.js': `it('x', () => {})` };
-    expect(await run('mocha --exit', twins, 'test/a.js#x')).toMatch(/^1 .*distinct names/s);
+    expect(await run('mocha --exit', twins, 'test/a.js#x')).toMatch(UNCONFIRMED);
     expect(await run('mocha --exit', twins, 'test/a.js')).toMatch(EXCUSED);
   });
 
   test('with --list, or in a command that runs whole', async () => {
     const files = { a: 'echo 1..1; echo not ok 1 known; exit 1', b: '' };
-    expect(await run('sh', files, '*known', '--list=ls a b')).toMatch(REFUSED);
+    expect(await run('sh', files, '*known', '--list=ls a b')).toMatch(UNCONFIRMED);
     expect(await run('sh', files, 'a', '--list=ls a')).toMatch(EXCUSED);
     expect(await run('sh a', files, '*known')).toMatch(/^1 .*quarantine does not apply to single cases/s);
     expect(await run('sh a', files, 'sh a')).toMatch(EXCUSED);

@@ -40,7 +40,7 @@ const READS_CACHE = / --(lf|last-failed|ff|failed-first|nf|new-first|sw|stepwise
  */
 export function observePython(test: string): Required<Pick<Step, 'script' | 'files'>> {
   return {
-    script: `${FIND_MODULES} QUORATE_TEST_PYTHON=pytest,unittest,tox,nox\n${TOX_METADATA}`,
+    script: `${FIND_MODULES} QUORATE_TEST_PYTHON=pytest,unittest,tox\n${TOX_METADATA}`,
     files: { ...MODULES, 'request.json': JSON.stringify({ step: 'observe', observed: test }) },
   };
 }

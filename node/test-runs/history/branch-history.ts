@@ -1,6 +1,7 @@
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type CaseResult, qualifiedName, type Test } from '../../../src/testing/test.ts';
-import { buildSegment, mergeSamples, type RunSample, samplesIn, type Segment } from './segment.ts';
+import type { CaseName } from '../results/lost-tests.ts';
+import { buildSegment, keysOfRun, mergeSamples, type RunSample, samplesIn, type Segment } from './segment.ts';
 
 /** A case, or a whole test such as a file. */
 export interface Subject {
@@ -24,11 +25,13 @@ export function testKey({ id }: Test): string {
 export class BranchHistory {
   /** Most segments of an import have only a few of the keys. */
   readonly #holders = new Map<string, Segment[]>();
+  readonly #segments: readonly Segment[];
   readonly runIds = new Set<string>();
   readonly #lastRunAt: number = -Infinity;
   #suites: ReadonlyMap<string | null, readonly Subject[]> | null = null;
 
   constructor(segments: readonly Segment[]) {
+    this.#segments = segments;
     for (const segment of segments) {
       for (const key of segment.series.keys()) this.#holders.getOrInsert(key, []).push(segment);
       for (const { id, at } of segment.runs) {
@@ -54,6 +57,22 @@ export class BranchHistory {
     return whole.length > 0 ? whole : this.#sumOf(suite);
   }
 
+  /** The cases that were not skipped in the latest run with this selection. Null: there is no such run. */
+  casesOfLastRun(selection: string): readonly CaseName[] | null {
+    const comparable = this.#segments.flatMap(({ runs }) => runs.filter((run) => run.selection === selection));
+    if (comparable.length === 0) return null;
+    const latest = comparable.reduce((last, { at }) => Math.max(last, at), -Infinity);
+    // The pools of a run share their time, and several segments may contain each.
+    const runs = new Map(comparable.filter(({ at }) => at === latest).map((run) => [run.id, run]));
+    return [...runs.values()].flatMap(({ id, pool, outside }) => {
+      const keys = new Set(this.#segments.flatMap((segment) => keysOfRun(segment, id)));
+      const outsideKeys = new Set(outside);
+      return [...keys]
+        .filter(isCaseKey)
+        .map((key) => ({ ...caseOf(key), pool, ...(outsideKeys.has(key) && { outside: true }) }));
+    });
+  }
+
   /** Without the tests that have not run for a long time, which were probably removed or renamed. */
   toSegment(): Segment {
     const since = Math.min(this.#lastRunAt, Date.now()) - LIMITS.testHistoryTtlMs;
@@ -75,9 +94,17 @@ export class BranchHistory {
   }
 }
 
-function subjectOf(key: string): Subject {
-  if (key.startsWith('t')) return { key, name: key.slice(1), suite: null };
+function isCaseKey(key: string): boolean {
+  return key.startsWith('c');
+}
+
+function caseOf(key: string): Pick<CaseResult, 'suite' | 'name'> {
   const end = key.indexOf(SEPARATOR);
-  const suite = key.slice(1, end);
-  return { key, name: qualifiedName({ suite, name: key.slice(end + 1) }), suite };
+  return { suite: key.slice(1, end), name: key.slice(end + 1) };
+}
+
+function subjectOf(key: string): Subject {
+  if (!isCaseKey(key)) return { key, name: key.slice(1), suite: null };
+  const one = caseOf(key);
+  return { key, name: qualifiedName(one), suite: one.suite };
 }

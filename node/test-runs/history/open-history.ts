@@ -3,6 +3,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { Report } from '../../../src/testing/report.ts';
 import type { CaseResult, History, Sample } from '../../../src/testing/test.ts';
+import type { CaseName } from '../results/lost-tests.ts';
 import type { RunReport, TestRunListener } from '../results/run-report.ts';
 import { BranchHistory, caseKey, testKey } from './branch-history.ts';
 import { defaultBranches, type SuiteIdentity } from './identify-suite.ts';
@@ -15,7 +16,10 @@ type Results = Pick<RunReport, 'startedAt' | 'cases' | 'tests'>;
 export interface SuiteHistory {
   /** For a test that this branch has not run, those of the default or the most recent branch. */
   readonly samplesOf: History;
-  record(report: Results): Promise<void>;
+  /** The cases that ran in the last run with this selection: on this branch, or else on the one that `samplesOf` uses. */
+  casesOfLastRun(selection: string): readonly CaseName[];
+  /** @param selection absent if later runs must not be compared with this one */
+  record(report: Results, selection?: string): Promise<void>;
 }
 
 export interface HistoryLocation extends SuiteIdentity {
@@ -48,7 +52,9 @@ export async function openHistory(
       const samples = own?.samplesOf(test) ?? [];
       return samples.length > 0 ? samples : (fallback?.samplesOf(test) ?? []);
     },
-    record: (results) => stored.append(segmentOfReport(results)).catch((error: unknown) => report('write', error)),
+    casesOfLastRun: (selection) => own?.casesOfLastRun(selection) ?? fallback?.casesOfLastRun(selection) ?? [],
+    record: (results, selection) =>
+      stored.append(segmentOfReport(results, selection)).catch((error: unknown) => report('write', error)),
   };
 }
 
@@ -68,12 +74,15 @@ export function toSamples(run: Run, attempts: readonly Pick<CaseResult, 'status'
 }
 
 /** Each pool is a run of its own, because a test that passes in one and fails in another is not flaky. */
-function segmentOfReport({ startedAt, cases, tests }: Results): Segment {
+function segmentOfReport({ startedAt, cases, tests }: Results, selection: string | undefined): Segment {
   const segments = Array.from(
     Map.groupBy(tests, ({ pool }) => pool),
     ([pool, own]) => {
+      const ownCases = cases.filter((one) => one.pool === pool && one.test !== null);
+      const outside = ownCases.filter((one) => one.outside).map(caseKey);
       const run = { id: randomUUID(), at: Date.parse(startedAt), pool };
-      return segmentOfRun(run, { tests: own, cases: cases.filter((one) => one.pool === pool && one.test !== null) });
+      const comparison = selection === undefined ? {} : { selection, ...(outside.length > 0 && { outside }) };
+      return segmentOfRun({ ...run, ...comparison }, { tests: own, cases: ownCases });
     },
   );
   return new BranchHistory(segments).toSegment();

@@ -9,6 +9,10 @@ export interface Run {
   readonly id: string;
   readonly at: number;
   readonly pool: string;
+  /** A hash of its command and filters. Absent: later runs are not compared with this one. */
+  readonly selection?: string;
+  /** The keys of its failures outside of cases, as in a hook. These disappear when they are repaired. */
+  readonly outside?: readonly string[];
 }
 
 export interface RunSample extends Sample {
@@ -34,7 +38,15 @@ const UNCOMPRESSED_BYTES = 8 * LIMITS.testHistoryBytes;
 const LAST_TIME = 8.64e15;
 
 const storedSegment = z.object({
-  runs: z.array(z.object({ id: z.string(), at: z.number().min(-LAST_TIME).max(LAST_TIME), pool: z.string() })),
+  runs: z.array(
+    z.object({
+      id: z.string(),
+      at: z.number().min(-LAST_TIME).max(LAST_TIME),
+      pool: z.string(),
+      selection: z.string().exactOptional(),
+      outside: z.array(z.string()).exactOptional(),
+    }),
+  ),
   keys: z.array(z.string()),
   // A schema for each of millions of numbers would take longer than all the rest.
   samples: z.array(z.custom<readonly number[]>((value) => Array.isArray(value) && value.every(Number.isInteger))),
@@ -66,6 +78,15 @@ export function samplesIn({ runs, series }: Segment, key: string): readonly RunS
     if (run !== undefined) samples.push({ run, at: run.at, ms: (value >>> 1) / TICKS_PER_MS, passed: value % 2 === 1 });
   }
   return samples;
+}
+
+/** The keys that have a sample of this run. */
+export function keysOfRun({ runs, series }: Segment, id: string): readonly string[] {
+  const index = runs.findIndex((run) => run.id === id);
+  if (index === -1) return [];
+  const hasSample = (numbers: readonly number[]): boolean =>
+    numbers.some((value, at) => at % 2 === 0 && value === index);
+  return [...series].filter(([, numbers]) => hasSample(numbers)).map(([key]) => key);
 }
 
 /** The newest samples, oldest first. Those of a run come from the first list that has any, so none counts twice. */

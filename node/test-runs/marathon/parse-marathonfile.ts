@@ -39,12 +39,19 @@ const UNSUPPORTED_FILTERS: ReadonlyMap<unknown, string> = new Map([
   ['allure', 'write the tests of the plan to a file for the type fully-qualified-test-name'],
 ]);
 
+interface ParsedFile<Value> {
+  readonly read: Value;
+  /** The plain content of the file, with its variables replaced. */
+  readonly written: unknown;
+  readonly notices: readonly string[];
+}
+
 /** @throws UsageError with all problems, each with its line */
 export async function parseMarathonfile<Value>(
   file: string,
   env: NodeJS.ProcessEnv,
   schema: z.ZodType<Value>,
-): Promise<{ readonly read: Value; readonly notices: readonly string[] }> {
+): Promise<ParsedFile<Value>> {
   const { source, unset } = substitute((await readLines(file)).join('\n'), env);
   const { document, lineCounter } = yamlDocument(source, file);
   const errorOf = (problems: readonly Problem[]): UsageError => {
@@ -64,7 +71,7 @@ export async function parseMarathonfile<Value>(
     ...(result.error?.issues ?? []).flatMap((issue) => toProblems(issue, document)),
   ];
   if (!result.success || problems.length > 0) throw errorOf(problems);
-  return { read: result.data, notices };
+  return { read: result.data, written: value, notices };
 }
 
 /** @returns the warnings about those that are not switched off */

@@ -31,16 +31,18 @@ const MINUTE_MS = 60_000;
 const NO_HOST_ACCESS =
   'ignoring testAccessConfiguration in the Marathonfile: tests that need it fail, as do failed assumptions';
 
+const WrittenFilters = z.object({ filteringConfiguration: z.unknown() });
 const percentile = decimal(0, 100).default(50);
 const runs = whole(1, LIMITS.testRuns);
 
 /** What the file leaves out has the default of Marathon. @throws UsageError with all problems of the file */
 export async function readMarathonfile(file: string, { env, now }: ReadOptions): Promise<Settings> {
   const folder = dirname(file);
-  const { read, notices } = await parseMarathonfile(file, env, fileSchema(folder, now));
+  const { read, written, notices } = await parseMarathonfile(file, env, fileSchema(folder, now));
   return {
     strategies: strategiesOf(read),
     ...read.filteringConfiguration,
+    marathonFilters: JSON.stringify(WrittenFilters.safeParse(written).data ?? {}),
     poolBy: read.poolingStrategy,
     ...(read.name && { suite: read.name }),
     ...(read.outputDir && { outputFolder: resolve(folder, read.outputDir) }),

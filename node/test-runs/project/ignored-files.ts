@@ -19,9 +19,9 @@ const TOOL_STATE =
 /** Their keys contain the folder of the project. */
 const VITE_CACHE = /\/\.(?:vite|vite-temp|vitest-cache)$/;
 
-export const TEST_FILE =
+const TEST_FILE =
   /(?:^|\/)(?:test[^/]*\.py|[^/]*(?:_test\.(?:py|go)|\.(?:test|spec)\.[cm]?[jt]sx?|Test\.(?:java|kt)))$/;
-export const TEST_FOLDER = /(?:^|\/)(?:_*tests?_*|specs?|test[-_]?data|_*fixtures_*)(?:\/|$)/i;
+const TEST_FOLDER = /(?:^|\/)(?:_*tests?_*|specs?|test[-_]?data|_*fixtures_*)(?:\/|$)/i;
 
 const SECRET_PATH =
   /(?:^|\/)(?:\.(?:env(?:rc|[._-][^/]*)?|dev\.vars|npmrc|pypirc|netrc|pgpass|htpasswd|git-credentials|\w*history|ssh|aws|azure|kube|docker|gnupg|terraform|direnv|secrets?)|id_(?:[rd]sa|ecdsa|ed25519)|kubeconfig)(?:\/|$)|\.(?:env|key|p8|p12|pfx|jks|keystore|kdbx|tfvars|tfstate(?:\.backup)?)$/;

@@ -60,8 +60,8 @@ export interface ProjectFiles {
   readonly corrections: Corrections;
   /** Ignored files and folders, and caches in `dependencies`. */
   readonly omitted: readonly Omitted[];
-  /** The names of the settings in the user's shell that `env` lacks. */
-  readonly withheld: readonly string[];
+  /** Whether the tests would see the variables of the user's shell if they ran there. Those on a device would not. */
+  readonly usesShell: boolean;
 }
 
 export interface ProjectRequest extends ProjectLocation {
@@ -122,11 +122,11 @@ export async function findProjectFiles(request: ProjectRequest): Promise<Project
   const contents = { sources, ignored: new Set(added.map(({ path }) => path)), repositories, omitted };
   const cwd = relative(root, folder);
   const findCopy: FindCopy = (path) => copyOf(places, path);
-  const { passed, withheld } = chooseVariables(request.env, findCopy);
+  const passed = chooseVariables(request.env, findCopy);
   const { env, unlisted } = divideVariables(request, { ...passed, ...workers.env }, findCopy);
   const corrections = { ...findCorrections(places, shared), ...(site === 'local' && { environments: [] }) };
   const exports = await exportsFor(request, env, findCopy);
-  return { root, cwd, ...contents, dependencies, outside, env, exports, unlisted, corrections, withheld };
+  return { root, cwd, ...contents, dependencies, outside, env, exports, unlisted, corrections, usesShell: true };
 }
 
 /** Only what the framework and `--include` name, for tests that run on a device and see neither sources nor variables. */
@@ -140,7 +140,7 @@ export function findNamedFiles(request: ProjectRequest): ProjectFiles {
   const sources = [...new Map(found.map((entry) => [entry.path, entry])).values()].filter(({ path }) => path !== '');
   const variables = divideVariables({ ...request, env: {} }, { ...workers.env }, () => null);
   const corrections = findCorrections([{ source: root, path: PROJECT }], []);
-  const none = { repositories: [], dependencies: [], outside: [], omitted: [], withheld: [], exports: '' };
+  const none = { repositories: [], dependencies: [], outside: [], omitted: [], usesShell: false, exports: '' };
   return { root, cwd: relative(root, folder), sources, ignored: new Set(), corrections, ...variables, ...none };
 }
 

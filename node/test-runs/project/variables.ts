@@ -19,9 +19,6 @@ const SETTINGS = new RegExp(
     'GTEST_(?:FILTER|ALSO_RUN_DISABLED_TESTS|SHUFFLE|RANDOM_SEED|REPEAT)|(?:A|UB|T|L|M)SAN_OPTIONS',
   ].join('|')})$`,
 );
-/** Settings too, but these often hold passwords or fit only this machine. */
-const PRIVATE_SETTINGS =
-  /^(?:MAVEN_(?:OPTS|ARGS)|GRADLE_OPTS|_?JAVA_(?:TOOL_)?OPTIONS|JDK_JAVA_OPTIONS|ORG_GRADLE_PROJECT_\w+)$/;
 const CERTIFICATES = /^(?:SSL_CERT_(?:FILE|DIR)|(?:REQUESTS|CURL)_CA_BUNDLE|NODE_EXTRA_CA_CERTS|PIP_CERT)$/;
 export const CREDENTIAL = /token|secret|passw|credential|(?:api|access|private)[-_]?key|auth\w*[= ]|:\/\/[^/\s]*@/i;
 /** They describe the session or the machine, not the project. */
@@ -32,22 +29,15 @@ const OF_TOOLS = /CACHE|^(?:GOPATH|GOROOT|(?:CARGO|RUSTUP|JAVA|GRADLE_USER)_HOME
 /** An absolute path at the start of a value, of an entry of a list, or of an option's value. */
 const ABSOLUTE_PATH = /(?<=^|[\s=,:])\/[^\s,:'"]*/g;
 
-/** The variables of the user's shell that are sent to a cluster unasked, and the names of the settings that are not. */
-export function chooseVariables(
-  shell: NodeJS.ProcessEnv,
-  findCopy: FindCopy,
-): { readonly passed: Variables; readonly withheld: readonly string[] } {
+/** The variables of the user's shell that are sent to a cluster unasked. */
+export function chooseVariables(shell: NodeJS.ProcessEnv, findCopy: FindCopy): Variables {
   const isSafe = ([name, value]: readonly [string, string]): boolean =>
     SETTINGS.test(name) &&
     !CREDENTIAL.test(value.replaceAll(ABSOLUTE_PATH, '')) &&
     !/:\/\/[^/\s]*@/.test(value) &&
     // Editors load their debuggers in this way, and Node.js does not start without the file.
     (name !== 'NODE_OPTIONS' || (value.match(ABSOLUTE_PATH) ?? []).every((path) => findCopy(path) !== null));
-  const settings = entriesOf(shell).filter(([name]) => SETTINGS.test(name) || PRIVATE_SETTINGS.test(name));
-  return {
-    passed: Object.fromEntries(settings.filter(isSafe)),
-    withheld: settings.filter((one) => !isSafe(one)).map(([name]) => name),
-  };
+  return Object.fromEntries(entriesOf(shell).filter(isSafe));
 }
 
 /**

@@ -8,7 +8,7 @@ import { copyHistory } from './git-history.ts';
 import { type Place, realPathOf, targetInCopy } from './places.ts';
 import { PROJECT, type ProjectFiles, type ProjectRequest } from './project-files.ts';
 import { TIMES, timesScript } from './relocate.ts';
-import { expectUnneeded } from './withheld-paths.ts';
+import { describeWithheld } from './withheld.ts';
 
 export interface WorkFolderRequest extends Pick<ProjectRequest, 'site' | 'workers' | 'env' | 'signal'> {
   readonly files: ProjectFiles;
@@ -23,9 +23,8 @@ const OF_MACHINE =
   /^\/(?:dev|nix|(?:usr\/(?:local\/)?)?s?bin|usr\/share\/(?:automake[^/]*|libtool|aclocal))\/|\/_bazel_|\/bin\/python[\d.]*$/;
 
 /**
- * The entries of a worker's folder, in which links lead to the copies of their targets.
+ * The entries of a worker's folder, in which links lead to the copies of their targets. A notice names what it lacks.
  * @param scratch a folder for the files that the project does not have itself
- * @throws UsageError if tests may need a link that leads out of the project
  */
 export async function listWorkFolder(request: WorkFolderRequest, scratch: string): Promise<readonly ScannedEntry[]> {
   const { files, site, signal } = request;
@@ -65,8 +64,10 @@ export async function listWorkFolder(request: WorkFolderRequest, scratch: string
     Array.fromAsync(folders, listShared),
   ]);
   const entries = [...sources.map(inCopy({ source: root, path: PROJECT })), ...history, ...shared.flat()];
+  // On this machine, a link keeps its target.
+  const withheld = describeWithheld(request, site === 'cluster' ? leadingOut : []);
+  if (withheld !== null) request.onEvent({ kind: 'notice', text: withheld, mayExplainFailure: true });
   if (site === 'cluster') {
-    expectUnneeded(files, leadingOut, 'linked from outside the project');
     await writeFile(join(scratch, 'times'), timesScript(files, request.workers));
     entries.push(describeAt(join(scratch, 'times'), TIMES));
   }

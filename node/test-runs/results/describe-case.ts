@@ -65,7 +65,16 @@ export function withRepeatsMarked(one: CaseReport): MarkedCase {
 
 /** One line that says why it failed. Empty if it never did. */
 export function failureReason(one: CaseReport): string {
-  const { message, details } = plainAttemptText(failedAttempts(one)[0]);
+  return reasonIn(failedAttempts(one)[0]);
+}
+
+/** One line that says why a skipped case did not run. Empty if its framework gives no reason. */
+export function skipReason({ attempts }: CaseReport): string {
+  return reasonIn(attempts[0]);
+}
+
+function reasonIn(attempt: Attempt | undefined): string {
+  const { message, details } = plainAttemptText(attempt);
   const [line = ''] = (message.trim() || details.trim()).split(/[\r\n]/, 1);
   return line.length > REASON_LENGTH ? `${line.slice(0, REASON_LENGTH).toWellFormed()}…` : line;
 }

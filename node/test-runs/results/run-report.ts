@@ -18,7 +18,7 @@ export interface RunReport extends Report {
   readonly lowerBoundMs: number;
   /** What the user should know about the run, such as differences from the command alone. */
   readonly notices?: readonly string[];
-  /** `incomplete`: tests could not run because of the cluster, or may have skipped for what workers lack. */
+  /** `incomplete`: tests could not run because of the cluster. */
   readonly result: Conclusion | 'interrupted';
 }
 
@@ -57,8 +57,11 @@ export type TestRunEvent =
   | { readonly kind: 'batchSplit' }
   /** `machine` is null if the worker never started. */
   | { readonly kind: 'workerLost'; readonly worker: string; readonly machine: string | null; readonly reason: string }
-  /** Something that the user should know, such as a difference from the command alone. */
-  | { readonly kind: 'notice'; readonly text: string }
+  /**
+   * Something that the user should know, such as a difference from the command alone. With `mayExplainFailure`, it is
+   * worth showing again if the run fails.
+   */
+  | { readonly kind: 'notice'; readonly text: string; readonly mayExplainFailure?: true }
   /** The run continues without the history. */
   | { readonly kind: 'historyFailed'; readonly operation: 'read' | 'write'; readonly reason: string }
   | CoverageEvent

@@ -10,7 +10,9 @@ export interface Settings {
   readonly filter?: (tests: readonly Test[]) => readonly Test[];
   /** Whether `--exclude` names it. Only that leaves out a part of the command that runs whole. */
   readonly isExcluded?: (test: Test) => boolean;
-  readonly exclude?: readonly string[];
+  readonly patterns?: TestPatterns;
+  /** The filters of a Marathonfile as JSON, by which runs with other filters are told apart. */
+  readonly marathonFilters?: string;
   /** Whether files and classes stay whole. Absent: the framework decides. */
   readonly split?: 'file' | 'test';
   /** Labels of runners or devices. Each combination of their values is a pool. */
@@ -28,6 +30,12 @@ export interface Settings {
   readonly usesSerial?: ((serial: string | undefined) => boolean) | undefined;
   /** Warnings about settings that have no effect. */
   readonly notices?: readonly string[];
+}
+
+/** The regular expressions of `--filter` and `--exclude`. */
+export interface TestPatterns {
+  readonly filter: readonly string[];
+  readonly exclude: readonly string[];
 }
 
 export interface TestRunSettings extends Settings {
@@ -54,6 +62,8 @@ export interface TestRunSettings extends Settings {
   readonly allure?: boolean | undefined;
   /** A run without tests passes. */
   readonly allowEmpty?: boolean | undefined;
+  /** The run fails if more tests than this are skipped, or are gone since the previous run. */
+  readonly maxSkipped?: number | undefined;
   readonly workers: WorkerSettings;
 }
 

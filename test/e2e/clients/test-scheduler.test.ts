@@ -108,12 +108,10 @@ describe('quorate test on three nodes', () => {
       { ...env, CI: 'yes' },
     );
     project.write({ '.gitignore': '*.env', 'a.env': '', 'b.env': '' });
-    expect(await run()).toMatchObject({ code: 2, stderr: expect.stringContaining('--include a.env') });
-    project.write({ '.gitignore': '*.env\n# quorate test: without a.env' });
-    expect(await run('--secret', 'KEY', '--include', 'b.env')).toMatchObject({
-      code: 1,
-      stdout: expect.stringContaining('*** yes b.env'),
-    });
+    const { code, stdout, stderr } = await run('--secret', 'KEY', '--include', 'b.env');
+    expect(code).toBe(1);
+    expect(stdout).toContain('*** yes b.env');
+    expect(stderr.match(/workers do not get a\.env \(/g), 'before the run, and after its failure').toHaveLength(2);
     expect(JSON.stringify(report())).not.toContain('s3cret');
     expect(readFileSync(`${project.path}/.quorate-test/attachments/1/log`, 'utf8')).toBe('*** yes b.env\n');
   });

@@ -61,13 +61,14 @@ describe('runTests', () => {
     expect(events.at(-1)?.kind).toBe('finished');
   });
 
-  it('does not pass if a divided script skips a test after an unknown step', async () => {
+  it('says that workers lack what an earlier command of a divided script starts', async () => {
     const { run } = await suiteOf(
       { 'db.sh': ':', 'a.test.js': `require('node:test')('a', { skip: true }, () => {});` },
       { command: ['sh', '-c', 'sh db.sh && node --test'], list: undefined, split: 'file' },
     );
     const { result, notices } = await run();
-    expect([result, notices?.at(-1)]).toEqual(['incomplete', expect.stringContaining('`sh db.sh` starts')]);
+    expect(result).toBe('passed');
+    expect(notices).toContainEqual(expect.stringContaining('`sh db.sh` runs once before the workers start'));
   });
 
   it('passes although the history is unavailable', async () => {

@@ -51,7 +51,8 @@ function play(
   }
   const { cases } = scheduler.report();
   const verdicts = cases.map(({ verdict }) => verdict).join(' ');
-  return { log: log.join(' '), cases, verdicts, conclusion: scheduler.conclusion() };
+  const unconfirmed = scheduler.unconfirmedQuarantines().map(({ id }) => id);
+  return { log: log.join(' '), cases, verdicts, unconfirmed, conclusion: scheduler.conclusion() };
 }
 
 it('repeats a slow start on a further worker only for tests that take longer than it', () => {
@@ -93,18 +94,17 @@ it('looks for an error that the timeout of a batch has hidden', () => {
 describe.each([{ pattern: 'known' }, {}])('a quarantine of a case with %o that fails in each process', (fields) => {
   const cases = [{ ...one('known', 'failed'), ...fields }, one('other', 'passed')];
   const failed = { end: 'exited', hasFailed: true, mayHideError: true } as const;
-  const conclusionOf = (ids: string, quarantined: string, more = {}): string =>
+  const playWith = (ids: string, quarantined: string) =>
     play(ids, { batching: isolate(), isQuarantined: ({ id }, { name }) => [id, name].includes(quarantined) }, (some) =>
-      some === 'a' ? { ...failed, results: new Map([['a', { ms: 1, cases, ...more }]]) } : exited(some),
-    ).conclusion;
+      some === 'a' ? { ...failed, results: new Map([['a', { ms: 1, cases }]]) } : exited(some),
+    );
 
-  it('must cover the whole test', () => {
-    expect([conclusionOf('ab', 'known'), conclusionOf('ab', 'a')]).toEqual(['failed', 'passed']);
+  it('lets the run pass, and names the test that was not seen to pass without the case', () => {
+    expect(playWith('ab', 'known')).toMatchObject({ conclusion: 'passed', unconfirmed: ['a'] });
   });
 
-  it('needs a process of the same command that passes, unless the test has its own', () => {
-    expect([conclusionOf('a', 'a'), conclusionOf('ab', 'a', { part: 'x' })]).toEqual(['failed', 'failed']);
-    expect(conclusionOf('a', 'a', { mayHideError: 'inUnit' })).toBe('passed');
+  it.each(['a', 'ab'])('needs no confirmation among the tests %s if it covers the whole test', (ids) => {
+    expect(playWith(ids, 'a')).toMatchObject({ conclusion: 'passed', unconfirmed: [] });
   });
 });
 

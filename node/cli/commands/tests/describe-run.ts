@@ -9,6 +9,7 @@ import {
   failedAttempts,
   ownAttempts,
   plainAttemptText,
+  skipReason,
 } from '../../../test-runs/results/describe-case.ts';
 import type { CoverageEvent, RunReport, TestRunEvent } from '../../../test-runs/results/run-report.ts';
 import type { Output, Style } from '../../terminal/output.ts';
@@ -17,7 +18,7 @@ import { printableLine } from './live-output.ts';
 import { needsNeighbours } from './repeat-command.ts';
 
 /** The report page has the rest. */
-const SHOWN = { firstLines: 20, lastLines: 40, lineLength: 1000, names: 50, attachments: 4 };
+const SHOWN = { firstLines: 20, lastLines: 40, lineLength: 1000, names: 50, attachments: 4, skipReasons: 10 };
 /** How frameworks print a test that has passed. */
 const PASSED_LINE = /\sPASSED +\[|^\s*(✓|✔|--- PASS:|\[ +OK \]) | \.\.\. ok$/;
 const RESULT_STYLES: Readonly<Record<RunReport['result'], Style>> = {
@@ -68,6 +69,7 @@ export function summaryOf(
   const distinct = (field: 'worker' | 'machine'): string =>
     formatCount(new Set(batches.map((batch) => batch[field])).size, field);
   return [
+    ...skipsByReason(cases),
     ...(['flaky', 'quarantined', 'failed'] as const).flatMap((verdict) =>
       listOf(cases, verdict, dirname(page), output),
     ),
@@ -78,6 +80,19 @@ export function summaryOf(
     `report: ${plain(page)}`,
     ...(record === null ? [] : [`        ${plain(record)}`]),
   ].join('\n');
+}
+
+/** The most frequent reason comes first. */
+function skipsByReason(cases: readonly CaseReport[]): readonly string[] {
+  const skipped = cases.filter(({ verdict }) => verdict === 'skipped');
+  if (skipped.length === 0) return [];
+  const groups = [...Map.groupBy(skipped, skipReason)].toSorted(([, a], [, b]) => b.length - a.length);
+  const shown = groups.slice(0, SHOWN.skipReasons);
+  const rows = shown.map(([reason, { length }]) => ({ count: length, reason: plain(reason) || '(no reason given)' }));
+  const others = skipped.length - shown.reduce((sum, [, { length }]) => sum + length, 0);
+  if (others > 0) rows.push({ count: others, reason: '(other reasons, which are in the report)' });
+  const width = String(skipped.length).length;
+  return ['', 'skipped tests:', ...rows.map(({ count, reason }) => `  ${String(count).padStart(width)}  ${reason}`)];
 }
 
 /** Only the names and files, because their output was shown when they failed. */

@@ -39,6 +39,7 @@ export async function readSettings(
     branch,
     allure,
     allowEmpty: options.allowEmpty,
+    maxSkipped: options.maxSkipped,
     junitFile: options.junit,
     quarantineFile: options.quarantine,
     history: options.history === false ? 'ignore' : 'use',
@@ -102,15 +103,14 @@ async function overrideMarathonfile({ env }: CommandContext, options: TestOption
       : await (
           await import('../../../test-runs/marathon/read-marathonfile.ts')
         ).readMarathonfile(file, { env, now: Date.now() });
-  const wanted = filter.flatMap((source) => [source, source.replaceAll(JAVA_EXECUTION, '')]);
-  const [isWanted, isExcluded] = [matcherOf('--filter', wanted), matcherOf('--exclude', exclude)];
+  const [isWanted, isExcluded] = [matcherOf('--filter', filter), matcherOf('--exclude', exclude)];
   return {
     outputTimeoutMs: LIMITS.testSilenceMs,
     ...read,
     strategies: { ...read.strategies, ...strategiesOf(options) },
     ...(filter.length + exclude.length > 0 && {
       split: 'test',
-      exclude,
+      patterns: { filter, exclude },
       isExcluded,
       filter: (tests) =>
         (read.filter?.(tests) ?? tests).filter(
@@ -142,9 +142,6 @@ function strategiesOf({
     ...(batchSize !== undefined && { batching: fixedSize({ size: batchSize }) }),
   };
 }
-
-/** In a filter such as `p.A \(module@execution\)` or `p.A \(:task\)`. A class runs in all of its executions. */
-const JAVA_EXECUTION = / \\\([\w.\\-]*[@:][\w.:\\-]+\\\)/g;
 
 function matcherOf(flag: string, sources: readonly string[]): (test: Test) => boolean {
   try {

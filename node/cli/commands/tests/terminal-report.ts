@@ -42,6 +42,8 @@ export class TerminalReport implements Disposable {
   readonly #shownFailures = new Set<string>();
   readonly #shownNotices = new Set<string>();
   readonly #warnings: { readonly code: string; readonly detail: string }[] = [];
+  /** The notices that are shown again after a failure. */
+  readonly #reminders: string[] = [];
   /** By the index of a running batch. Null: it repeats a command whose output was shown. */
   readonly #outputs = new Map<number, LiveOutput | null>();
   /** What happens until the tests are listed. */
@@ -98,9 +100,10 @@ export class TerminalReport implements Disposable {
     }
   }
 
-  /** Shows the output of a step that failed. */
-  showOutput(text: string): void {
-    this.#print(this.#context.stderr, linesOf(text));
+  /** Shows why the run has ended before its tests were listed. @param output that of the step that failed, if any did */
+  showEarlyFailure(output = ''): void {
+    this.#print(this.#context.stderr, linesOf(output));
+    this.#showReminders();
   }
 
   /** With `--json`, an error is all that a run without a report prints, so its text includes the notices. */
@@ -228,6 +231,8 @@ export class TerminalReport implements Disposable {
     this.stopProgress();
     for (const live of this.#outputs.values()) this.#print(stdout, live?.end() ?? []);
     this.#showErrorsOutsideOfTests(report);
+    if (report.result === 'failed' || report.result === 'incomplete' || report.cases.length === 0)
+      this.#showReminders();
     const record = this.#run === null ? null : linkTo(this.#run);
     this.#written = print({
       value: {
@@ -245,7 +250,15 @@ export class TerminalReport implements Disposable {
   #warn(event: Warning): void {
     const detail = describeEvent(event);
     this.#warnings.push({ code: event.kind, detail });
+    if (event.kind === 'notice' && event.mayExplainFailure) this.#reminders.push(detail);
     this.#notify(detail);
+  }
+
+  #showReminders(): void {
+    for (const text of this.#reminders) {
+      this.#shownNotices.delete(text);
+      this.#notify(text);
+    }
   }
 
   /** Each text is printed once. */

@@ -64,9 +64,22 @@ const RESULT_FLAGS = flagGroup('Results:', {
   '--junit <FILE>': 'also write the JUnit XML to this file',
   '--allure': 'also write results for Allure',
   '--quarantine <FILE>': 'file that lists tests whose failures do not fail the run, one per line',
+  '--max-skipped <N>': {
+    help: 'fail if more than N tests are skipped, or are gone since the last run',
+    parse: wholeNumber,
+  },
   ...SUITE_FLAGS,
   '--no-history': 'do not read or update the history',
 });
+
+/**
+ * A framework that prints its help runs no tests, so `quorate test flaky --help` is a question about Quorate. A command
+ * for `--list` can be a test of a program's help, and `-h` before a value often names a host.
+ */
+function asksForHelp(words: readonly string[]): boolean {
+  if (words.some((word) => /\{(tests?|file)\}/.test(word))) return false;
+  return words.includes('--help') || words.at(-1) === '-h';
+}
 
 export const TEST = defineCommand({
   name: 'test',
@@ -74,6 +87,7 @@ export const TEST = defineCommand({
   usage: '[OPTIONS] [-- COMMAND...]',
   operands: { '[COMMAND...]': 'the command that runs the tests, unless --file names APKs' },
   passThrough: true,
+  asksForHelp,
   flags: { ...QUIET_FLAG, ...SELECTION_FLAGS, ...SCHEDULING_FLAGS, ...WORKER_FLAGS, ...RESULT_FLAGS },
   epilog: `
   quorate test -- pytest

@@ -47,9 +47,12 @@ export const test: Action<typeof TEST> = async (context, { command }, options) =
     } catch (error) {
       terminal.stopProgress();
       if (error instanceof RunCancelled) return fail('the test run was cancelled', 'cancelled', INTERRUPTED);
-      if (error instanceof WorkerLost) return fail(error.message, 'noWorkers', EXIT.unreachable);
+      if (error instanceof WorkerLost) {
+        terminal.showEarlyFailure();
+        return fail(error.message, 'noWorkers', EXIT.unreachable);
+      }
       if (!(error instanceof StepFailed)) throw error;
-      terminal.showOutput(error.output);
+      terminal.showEarlyFailure(error.output);
       return fail(
         context.format === 'json' ? `${error.message}\n${error.output}` : error.message,
         'stepFailed',

@@ -161,7 +161,7 @@ class Member {
     if (own === null) return { results: new Map() };
     const { unfinished, ...read } = await this.#framework.readResults(this.#own(tests), own);
     const results = new Map<string, TestResult>();
-    const origin = { part: this.#label, mayHideError: own.exitCode !== 0 && (read.mayHideError ?? true) };
+    const origin = { mayHideError: own.exitCode !== 0 && (read.mayHideError ?? true) };
     for (const [id, { cases, ...rest }] of read.results)
       results.set(this.#label + id, { ...origin, ...rest, cases: cases.map((one) => this.#caseOf(id, one)) });
     const stopped = unfinished && { unfinished: { ...unfinished, test: this.#label + unfinished.test } };

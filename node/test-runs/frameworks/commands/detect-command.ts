@@ -40,7 +40,7 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
     const isWrapper = plan === null || (request.name !== null && !isOneFramework(plan, request));
     const framework = isWrapper ? await detectAny(request) : compositeFramework(plan);
     const [step] = framework?.unknownSteps ?? [];
-    // A user who relies on single tests still gets them, but the run then passes only if none is skipped.
+    // A user who relies on single tests still gets them, with a notice.
     if (step !== undefined && !request.needsList && request.name === null && request.split === null)
       throw new NotDivided(`${step} may start a service for its tests; if it does not, add --split file`);
     return framework ?? whole(request, [], 'its framework is unknown; --framework or --list can divide it');

@@ -4,7 +4,6 @@ import { shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { listedLines, readStepLines } from '../common/step-files.ts';
 import { joinResults } from '../common/transcript.ts';
-import { checkSkips } from './skipped-environments.ts';
 import { joinSteps, resultOfSubStep, type SubStep } from './sub-steps.ts';
 import { ASKS_FOR_UPDATE, readWhole, runWhole, testOfCommand } from './whole-command.ts';
 
@@ -31,8 +30,6 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
   const { name, term, list, after = '', conclude } = tool;
   // The output of several environments would be interleaved.
   let isSingle = false;
-  // The results of a batch are read repeatedly.
-  const checks = new Map<string, ReturnType<typeof checkSkips>>();
   const runOne = ({ id }: Test, key: number): SubStep => {
     const step = runWhole({ id, script: shellWords(tool.run('-e', id)) }, 'python');
     return { key, step: { ...step, script: `(${step.script})\n${after}` } };
@@ -50,9 +47,7 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
       one.suite === test.suite ? { ...one, selector: ['-e', test.id] } : { ...one, suite: `[${test.id}] ${one.suite}` },
     );
     const skipped = { suite: test.suite, name: test.id, status: 'skipped', ms, message: message ?? '' } as const;
-    const check = () => checkSkips({ ...result, exitCode: 0 }, { ...request, command: tool.run() });
     return {
-      ...(await (message === undefined ? checkSkips(result) : checks.getOrInsertComputed(test.id, check))),
       results: new Map([[test.id, { ms, cases: message === undefined || cases.length > 1 ? own : [skipped] }]]),
     };
   };

@@ -14,15 +14,13 @@ import { observeJavaScript } from '../javascript/node-plugin.ts';
 import { readCargoText } from '../rust/libtest-output.ts';
 import { observePython } from '../python.ts';
 import { literalWords, textOf } from './shell-chain.ts';
-import { checkSkips, NOTE_TOOLS } from './skipped-environments.ts';
+import { readSkippedEnvironments } from './skipped-environments.ts';
 
 export const ASKS_FOR_UPDATE =
   /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
 /** Such a default would not apply once the observer has set the variable. */
 const DEFAULT_PYTHONPATH = /PYTHONPATH\s*\?=|\{PYTHONPATH:?[-=][^}]/;
 const DEFAULT_OPTIONS = /NODE_OPTIONS\s*\?=|\{NODE_OPTIONS:?[-=][^}]/;
-/** A script may hide both the output of tox and our plugin. If the plugin loads, it undoes this and records the skips. */
-const STRICT_TOX = 'export TOX_SKIP_MISSING_INTERPRETERS=false QUORATE_TEST_STRICT_TOX=1';
 const FAILS_ON_FLAKY = /--fail-on-flaky-tests|failOnFlakyTests(?!:\s*false)/;
 const PLAYWRIGHT_FILES = ['ts', 'js', 'mts', 'mjs', 'cts', 'cjs'].map((ending) => `playwright.config.${ending}`);
 
@@ -36,13 +34,8 @@ export interface WholeCommand {
   readonly folder: string;
 }
 
-/** A command that runs unchanged as one test. @param request absent for a script */
-export function wholeCommand(
-  command: WholeCommand,
-  reason: string,
-  request?: FrameworkRequest,
-  observer?: Observer,
-): Framework {
+/** A command that runs unchanged as one test. */
+export function wholeCommand(command: WholeCommand, reason: string, observer?: Observer): Framework {
   const test = testOfCommand(command.id);
   return {
     name: 'command',
@@ -57,16 +50,18 @@ export function wholeCommand(
       return FAILS_ON_FLAKY.test(command.source + textOfFiles(command.folder, files)) ? { forbidsRetries: true } : {};
     },
     run() {
-      const strict = { ...command, script: `${STRICT_TOX}\n${command.script}` };
-      const step = runWhole(request ? command : strict, DEFAULT_PYTHONPATH.test(command.source) ? 'output' : 'python');
+      const step = runWhole(command, DEFAULT_PYTHONPATH.test(command.source) ? 'output' : 'python');
       if (!existsSync(join(command.folder, 'package.json')) || DEFAULT_OPTIONS.test(command.source)) return step;
       const { script, files } = observeJavaScript(command.id);
       return { ...step, script: `${script}\n${step.script}`, files: { ...step.files, ...files } };
     },
-    readResults: async (_, result) => ({
-      ...(await checkSkips(result, request)),
-      ...(await readWhole(test, result, observer)),
-    }),
+    async readResults(_, result) {
+      const read = await readWhole(test, result, observer);
+      const ended = read.results.get(test.id);
+      if (ended === undefined) return read;
+      const skipped = await readSkippedEnvironments(readStepLines(result, 'command.log'), test.suite);
+      return { results: new Map([[test.id, { ...ended, cases: [...ended.cases, ...skipped] }]]) };
+    },
   };
 }
 
@@ -74,10 +69,10 @@ export function wholeCommand(
 export function undivided(request: FrameworkRequest, { message, observer }: NotDivided): Framework {
   const { command, folder } = request;
   const id = textOf(literalWords(command));
-  const whole = wholeCommand({ id, script: shellWords(command), source: id, folder }, message, request, observer);
+  const whole = wholeCommand({ id, script: shellWords(command), source: id, folder }, message, observer);
   if (observer === undefined) return whole;
   const { script, files = {} } = observer.step(command, id);
-  return { ...whole, run: () => ({ ...runWhole({ id, script: `${STRICT_TOX}\n${script}` }, 'output'), files }) };
+  return { ...whole, run: () => ({ ...runWhole({ id, script }, 'output'), files }) };
 }
 
 /** Neither the function that it returns nor its frameworks throw NotDivided: they run the command whole instead. */
@@ -142,7 +137,6 @@ date +%s.%N >>"$QUORATE_TEST_OUT/command.times"
 quorate_timer=$!
 wait $quorate_tee 2>/dev/null
 kill $quorate_timer 2>/dev/null
-${NOTE_TOOLS}
 echo $quorate_code >"$QUORATE_TEST_OUT/command.exit"
 exit $quorate_code`,
   };

@@ -1,4 +1,5 @@
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
+import type { TestPatterns } from '../../settings/settings.ts';
 
 /**
  * A POSIX shell script that runs in the folder of the project, on any machine. It finds these folders:
@@ -109,6 +110,8 @@ export interface Framework {
 export interface Configured extends Partial<Pick<Framework, 'notices' | 'sharesProcess' | 'isOneTest' | 'startupMs'>> {
   /** The ids of the parts that run whole. A filter cannot see the tests in them. */
   readonly wholeParts?: readonly string[];
+  /** The ids of tests that `--filter` may select by what is known only while they run. The framework applies it to them. */
+  readonly filteredLater?: readonly string[];
   /** The command passes if there are no tests. */
   readonly allowsEmpty?: true;
   /** The command fails on flaky tests. */
@@ -130,8 +133,8 @@ export interface FrameworkRequest {
   readonly split: 'file' | 'test' | null;
   /** The user may filter or quarantine tests, which a command that runs whole does not allow. */
   readonly needsList?: boolean;
-  /** The expressions of `--exclude`, for ids that are known only while the tests run. */
-  readonly exclude?: readonly string[] | undefined;
+  /** For ids that are known only while the tests run. */
+  readonly patterns?: TestPatterns | undefined;
 }
 
 /** Returns null if the command is not one of this framework. @throws NotDivided; UsageError if it would never end */

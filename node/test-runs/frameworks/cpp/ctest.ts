@@ -40,17 +40,13 @@ const NOTE_BUILDS = `if ! ${IS_LOCAL} && QUORATE_CTEST=$(command -v ctest); then
   export MAKEFILES="$QUORATE_TEST_IN/ctest.mk $MAKEFILES"
 fi`;
 const USED_BUILDS = `cat "$QUORATE_TEST_IN/ctest.log" "$QUORATE_TEST_OUT/command.log" 2>/dev/null | LC_ALL=C sed -n 's/^Test project //p'`;
-const EXPECT_ANY_BUILD = `${IS_LOCAL} || [ -n "$(${USED_BUILDS})" ] ||
-  { echo 'CTest has not shown which build it has tested; let it print its output, with -V for a script of -S'; exit 1; }`;
 /** A path that may lead out of the project, in a form that a shell expands without running anything. */
 const OUTER_PATH = /(?<=^|[\s"'=(]|-[BC]|:-)(?:\/|~\/|\$[A-Za-z_]|\$\{[A-Za-z_]\w*\})[\w./@+-]*/g;
-/** Ninja and an absolute `ctest` leave no record. So each build in reach counts, unless it is an untested one of a library. */
+/** Ninja and an absolute `ctest` leave no record of ours, but CTest writes into the folder `Testing` of the build. */
 const REACHED_BUILDS = `sort -u "$QUORATE_TEST_IN/ctest.reached" | while IFS= read -r build; do
   [ -f "$build/CTestTestfile.cmake" ] && build=$(cd "$build" && pwd -P) || continue
   case $build in "$_work"/*) continue ;; esac
-  name=$(sed -n 's/^CMAKE_PROJECT_NAME:STATIC=//p' "$build/CMakeCache.txt")
-  if [ -n "$(find "$build/Testing" -newer "$QUORATE_TEST_IN/began")" ] ||
-    tr '\\n' ' ' <CMakeLists.txt | grep -qi "project *([ \\"]*\${name:-/}[ \\")]"; then echo "$build"; fi
+  [ -z "$(find "$build/Testing" -newer "$QUORATE_TEST_IN/began")" ] || echo "$build"
 done 2>/dev/null`;
 /** A preset or a script may lead to a folder of the machine, with a build of other sources. The moved copy is gone by now. */
 const EXPECT_OWN_BUILDS = `${IS_LOCAL} || { ${USED_BUILDS}; ${REACHED_BUILDS}; } | while IFS= read -r build; do
@@ -91,11 +87,11 @@ export function detectCtest(request: FrameworkRequest, runWhole: (reason: NotDiv
   const whole = runWhole(new NotDivided('the tests of a CMake build are not divided', observer));
   // A folder that the command names and the user lacks is meant to be the worker's, as in an image.
   if (named.length === 0 && command.includes('--test-dir')) return { ...whole, installed };
-  return { ...expectingOwnBuilds(whole, request, runsCtest ? EXPECT_ANY_BUILD : ''), installed };
+  return { ...expectingOwnBuilds(whole, request), installed };
 }
 
-/** Fails a whole command on a cluster if it has tested a build of other sources. @param check a further script */
-export function expectingOwnBuilds(whole: Framework, request: FrameworkRequest, check = ''): Framework {
+/** Fails a whole command on a cluster if it has tested a build of other sources. */
+export function expectingOwnBuilds(whole: Framework, request: FrameworkRequest): Framework {
   const files = ['Makefile', 'CMakePresets.json', 'CMakeUserPresets.json'].map((name) => join(request.folder, name));
   // A generated Makefile is moved with its build.
   const written = files.map((file) => readTextOrEmpty(file)).filter((one) => !one.startsWith('# CMAKE generated'));
@@ -107,7 +103,7 @@ done >>"$QUORATE_TEST_IN/ctest.reached"`;
   const checked = (step: Step): Step => ({
     ...step,
     files: { ...step.files, ctest: NOTE_BUILD, 'ctest.mk': NOTE_TARGET },
-    script: `${NOTE_BUILDS}\n(${step.script}\n) || exit\n${check}\n${note}\n${EXPECT_OWN_BUILDS}`,
+    script: `${NOTE_BUILDS}\n(${step.script}\n) || exit\n${note}\n${EXPECT_OWN_BUILDS}`,
   });
   return { ...whole, run: (tests) => checked(whole.run(tests)) };
 }

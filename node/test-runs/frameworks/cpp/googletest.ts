@@ -90,6 +90,8 @@ async function readResults(tests: readonly Test[], result: StepResult): Promise<
 }
 
 function detailsOf({ status, output = '' }: CaseResult, id: string): Partial<CaseResult> {
+  // The reason of `GTEST_SKIP()` follows the line with its place.
+  if (status === 'skipped') return { message: summaryOf(output.replace(/^.*?: Skipped$/ms, '')), output: '' };
   if (status !== 'failed') return {};
   const [, file, reason] = ASSERTION.exec(output) ?? [];
   const message = reason && summaryOf(reason.replaceAll(/\s+/g, ' '));

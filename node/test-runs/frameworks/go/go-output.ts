@@ -105,14 +105,17 @@ export async function readGoText(lines: AsyncIterable<string>): Promise<readonly
       open.clear();
     }
   }
-  return cases.map((one) => ({ ...one, ...explainFailure(one) }));
+  return cases.map((one) => ({ ...one, ...explainCase(one) }));
 }
 
-export function explainFailure(
+/** The details of a case that has failed or was skipped. */
+export function explainCase(
   { suite, name, status, output }: CaseResult,
   others: readonly CaseResult[] = [],
 ): Partial<CaseResult> {
-  if (status !== 'failed') return {};
+  // Without its place, the same reason reads the same in all tests.
+  const skipReason = status === 'skipped' && reasonIn(output ?? '')?.replace(/^\S+\.go:\d+: /, '');
+  if (status !== 'failed') return skipReason ? { message: skipReason } : {};
   const message = output ? reasonIn(output) : 'a subtest failed, or the test failed without a message';
   const levels = name.split('/').map((level) => `^${level.replaceAll(/[\\.+*?()|[\]{}^$]/g, '\\$&')}$`);
   // Only the failed subtests are omitted, so that the others run.

@@ -10,7 +10,7 @@ import { logged, readExitCode, readStepLines } from '../common/step-files.ts';
 import { joinResults, withDetails } from '../common/transcript.ts';
 import { GoCommand } from './go-command.ts';
 import { type GoPackages, GoSelection, listPackages, listTests, packagesIn } from './go-listing.ts';
-import { explainFailure, readGoEvents, readGoText } from './go-output.ts';
+import { explainCase, readGoEvents, readGoText } from './go-output.ts';
 
 /** The names of the tests of one process. Linux allows 128 KiB in one argument. */
 const NAMES_BYTES = 64 * 1024;
@@ -75,7 +75,7 @@ export async function detectGo(request: FrameworkRequest): Promise<Framework | n
       const read = joinResults(parts);
       return withDetails({ ...read, mayHideError: split === 'test' || 'inUnit' }, (one, id) => {
         const file = packages.get(one.suite)?.get(one.name.replace(/\/.*/, ''));
-        return { ...(file && { file }), ...explainFailure(one, read.results.get(id)?.cases) };
+        return { ...(file && { file }), ...explainCase(one, read.results.get(id)?.cases) };
       });
     },
   };

@@ -3,6 +3,7 @@ import { hasFailure } from '../../../../src/testing/verdicts.ts';
 import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { listedLines, logged, readStepLines } from '../common/step-files.ts';
+import { ExecutionFilter } from './executions.ts';
 
 /**
  * Starting Maven or Gradle costs more than many suites, so classes are listed by the names of their sources. That list
@@ -15,9 +16,8 @@ import { listedLines, logged, readStepLines } from '../common/step-files.ts';
  * If it also gets the file `continue`, failed tests do not end the build, so that a quarantined one hides nothing.
  */
 const OTHER_CLASSES = 'other classes';
+const ALL_CLASSES = 'all classes';
 const TEST_SOURCE = /^\/src\/\w{0,99}[tT]est\/(?:java|kotlin|groovy)\/(?<path>[\w/]+)\.(?:java|kt|groovy)$/;
-/** In a regular expression: `\(module@execution\)` or `\(:task\)`. */
-const NAMED_EXECUTION = /(?<=\\\()[\w.\\-]*[@:][\w.:\\-]+(?=\\\))/g;
 /** It includes compiling. */
 const STARTUP_MS = 15_000;
 
@@ -52,6 +52,8 @@ export interface JavaTool {
   readonly buildFiles: string;
   /** Returns why these files rule out batches. The plugin also finds inherited settings, and then runs all classes. */
   findObstacle(buildFiles: string): string | undefined;
+  /** Whether the plugin will run all classes in any batch, so that there must be only one. */
+  needsOneBatch?(buildFiles: string): boolean;
   /** Runs the command with the plugin. */
   step(command: readonly string[]): Step;
   /** The file `command.log` has the output. */
@@ -61,8 +63,8 @@ export interface JavaTool {
 }
 
 /** What Maven and Gradle have in common. */
-export function javaSuite(tool: JavaTool, { command, needsList = false, exclude = [] }: FrameworkRequest): Framework {
-  const patterns = exclude.map((source) => new RegExp(source));
+export function javaSuite(tool: JavaTool, { command, needsList = false, patterns }: FrameworkRequest): Framework {
+  const filter = new ExecutionFilter(patterns);
   let hasRun = false;
   let listed: readonly Test[] = [];
   const { script, files } = tool.step(command);
@@ -77,21 +79,26 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
     },
     async readList(result) {
       listed = await readClasses(result);
-      const build = await Array.fromAsync(readStepLines(result, 'build'));
-      const obstacle = listed.length === 0 ? 'src/test has no classes' : tool.findObstacle(build.join('\n'));
+      const build = (await Array.fromAsync(readStepLines(result, 'build'))).join('\n');
+      const obstacle = listed.length === 0 ? 'src/test has no classes' : tool.findObstacle(build);
       if (obstacle !== undefined) throw new NotDivided(obstacle, observerOf(tool));
-      return [...listed, { id: OTHER_CLASSES, suite: OTHER_CLASSES, name: null, group: '.' }];
+      const tests = [...listed, { id: OTHER_CLASSES, suite: OTHER_CLASSES, name: null, group: '.' }];
+      return tool.needsOneBatch?.(build) ? tests.map((test) => ({ ...test, unit: ALL_CLASSES })) : tests;
     },
-    // A filter that matches nothing may mean a class that is not listed.
-    configured: () => (hasRun ? { allowsEmpty: true } : {}),
+    configured() {
+      const filteredLater = listed.map(({ id }) => id).filter((id) => filter.isUndecided(id));
+      if (filteredLater.length > 0) return { filteredLater };
+      // A filter that matches nothing may mean a class that is not listed.
+      return hasRun ? { allowsEmpty: true } : {};
+    },
     run(tests) {
       hasRun = true;
       const selection = { classes: formatSelection(tests, listed), ...(needsList && { continue: '' }) };
-      const excluded = patterns.flatMap((pattern) => namedExecutions(pattern, tests)).join('\n');
+      const excluded = filter.excludedIds(tests).join('\n');
       const omitted = tests.flatMap(({ omits = [] }) => omits).join('\n');
       return { script: logged(script, 'command'), files: { ...files, ...selection, excluded, omitted } };
     },
-    readResults: (tests, result) => readBatch(tool, tests, { listed, patterns, continues: needsList }, result),
+    readResults: (tests, result) => readBatch(tool, tests, { listed, filter, continues: needsList }, result),
   };
 }
 
@@ -118,25 +125,10 @@ function formatSelection(batch: readonly Test[], listed: readonly Test[]): strin
   return (own.has(OTHER_CLASSES) ? ['except', ...suitesOf(listed).difference(own)] : ['only', ...own]).join('\n');
 }
 
-/** The ids that an expression matches in the executions that it names in full. */
-function namedExecutions(pattern: RegExp, tests: readonly Test[]): readonly string[] {
-  const executions = pattern.source.match(NAMED_EXECUTION)?.map((name) => name.replaceAll('\\', '')) ?? [];
-  return executions.flatMap((name) => tests.map(({ id }) => `${id} (${name})`)).filter((id) => pattern.test(id));
-}
-
-/** Only a class with several executions has them in its ids. Otherwise `test` would match all in `a@default-test`. */
-function withoutExcluded(classes: readonly ClassRun[], patterns: readonly RegExp[]): readonly ClassRun[] {
-  return classes.filter(
-    ({ name, execution }) =>
-      !patterns.some((pattern) => pattern.test(`${outerClass(name)} (${execution})`)) ||
-      !classes.some((other) => outerClass(other.name) === outerClass(name) && other.execution !== execution),
-  );
-}
-
 async function readBatch(
   tool: JavaTool,
   batch: readonly Test[],
-  { listed, patterns, continues }: { listed: readonly Test[]; patterns: readonly RegExp[]; continues: boolean },
+  { listed, filter, continues }: { listed: readonly Test[]; filter: ExecutionFilter; continues: boolean },
   step: StepResult,
 ): Promise<BatchResults> {
   const { classes, running, hasCrashed, hasFailed, damage } = await tool.observe(step);
@@ -145,15 +137,17 @@ async function readBatch(
   const testOf = (name: string): string => (known.has(outerClass(name)) ? outerClass(name) : OTHER_CLASSES);
   // Helpers and excluded classes have no cases, nor have those of the modules after a failure.
   const results = new Map(batch.map(({ id }) => [id, { ms: 0, cases: [] as CaseResult[] }]));
-  for (const { name, execution, scope, ms, cases } of withoutExcluded(classes, patterns)) {
+  const executions = classes.map((run) => ({ ...run, className: outerClass(run.name) }));
+  for (const { name, execution, scope, ms, cases } of executions.filter((one) => filter.counts(one, executions))) {
     // The members of a suite class may be reported under their own names.
     const result =
       results.get(testOf(name)) ?? (scope === 'selected' ? results.get(batch.at(-1)?.id ?? '') : undefined);
     if (result === undefined) continue;
     result.ms += ms;
     const origin = { execution, ...(hasStopped && { isPartial: true as const }) };
+    const canOmit = !hasStopped && scope === 'selected';
     for (const one of cases)
-      result.cases.push({ ...completeCase(tool, one, hasStopped ? undefined : execution), ...origin });
+      result.cases.push({ ...completeCase(tool, one, canOmit ? execution : undefined), ...origin });
   }
   const open = running.map(testOf).filter((id) => results.has(id));
   const last = open.at(-1);

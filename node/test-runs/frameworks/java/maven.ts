@@ -22,6 +22,9 @@ const UNDIVIDED_FLAG = /^(?:-Dtest(?==)|-DskipTests$|-fn$|--fail-never)/;
 const UNDIVIDED_SETTING =
   /(?:testng|suiteXmlFiles|dependenciesToScan|(?:failOnFlakeCount|skipAfterFailureCount)(?=[>=][^0\s])|(?:failIfNoTests|testFailureIgnore|maven\.test\.failure\.ignore)(?=[>=]true| ))/;
 
+/** These ask only that some test runs. A single batch can check that, and then filters and the quarantine still apply. */
+const NEEDS_ANY_TEST = /(?<=^|\s)-Dtest=\S*|failIfNoTests/g;
+
 const CLASS_START = /^(?:\[INFO\] )?Running (?<name>[^\s(]+)$/;
 /** Surefire before 2.19 does not name the class. */
 const CLASS_END = /Tests run: [\w ,:]{1,100} Time elapsed: (?<seconds>[\d.]+)?(?:.{1,40} in (?<name>[^\s(]+))?/;
@@ -48,17 +51,23 @@ const MAVEN: JavaTool = {
 };
 
 export async function detectMaven(request: FrameworkRequest): Promise<Framework | null> {
-  const { command, name, folder, env } = request;
+  const { command, name, folder, env, needsList } = request;
   const args = findProgram(command, PROGRAM)?.args ?? (name === 'maven' ? command.slice(1) : null);
   if (args === null) return null;
   const files = ['maven.config', 'jvm.config'].map((file) => join(folder, '.mvn', file)).filter(existsSync);
   const configured = files.map((file) => readFileSync(file, 'utf8'));
   const options = [...args, env?.['MAVEN_OPTS'], env?.['MAVEN_ARGS'], ...configured];
   if (options.join(' ').includes('maven.ext.class.path')) throw new NotDivided('it sets maven.ext.class.path');
-  const obstacle = findObstacleInArguments(args);
+  const relevant = (text: string): string => (needsList ? text.replaceAll(NEEDS_ANY_TEST, '-D') : text);
+  const obstacle = findObstacleInArguments(args.map(relevant));
   if (obstacle !== undefined) throw new NotDivided(obstacle, observerOf(MAVEN));
+  const tool: JavaTool = {
+    ...MAVEN,
+    findObstacle: (poms) => findObstacle(relevant(poms)),
+    needsOneBatch: (poms) => [...args, poms].some((text) => relevant(text) !== text),
+  };
   // The log shows which class is running.
-  return javaSuite(MAVEN, { ...request, command: command.filter((word) => word !== '-q' && word !== '--quiet') });
+  return javaSuite(tool, { ...request, command: command.filter((word) => word !== '-q' && word !== '--quiet') });
 }
 
 function findObstacleInArguments(args: readonly string[]): string | undefined {

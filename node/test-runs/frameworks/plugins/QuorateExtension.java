@@ -47,6 +47,9 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     Mojo mojo = event.getMojo();
     try {
       if (isSet(mojo, "disableXmlReport")) set(mojo, "disableXmlReport", false);
+      // With these two parameters, the exit code says more than the reports do.
+      if (Files.exists(selection.resolveSibling("continue")) && !isSet(mojo, "failOnFlakeCount")
+          && !isSet(mojo, "skipAfterFailureCount")) set(mojo, "testFailureIgnore", true);
       if (Files.exists(selection) && isDivisible(mojo, goalsAfter(event))) select(event);
       else {
         observed.put(event.getProject(), event);
@@ -73,7 +76,6 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
   void select(MojoExecutionEvent event) throws IOException, IllegalAccessException {
     Mojo mojo = event.getMojo();
     set(mojo, "reportsDirectory", newFolder("selected", event).toFile());
-    if (Files.exists(selection.resolveSibling("continue"))) set(mojo, "testFailureIgnore", true);
     String others = unselectedClasses(((File) get(mojo, "testClassesDirectory")).toPath(), nameOf(event));
     String pattern = "%regex[(" + others + ")([$].*)?.class]";
     omitMethods(mojo, nameOf(event) + " ", pattern);

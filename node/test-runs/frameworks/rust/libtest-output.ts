@@ -22,6 +22,8 @@ interface Case {
   /** Null: its status has not followed its name. */
   status: CaseResult['status'] | null;
   output: string;
+  /** The text of its attribute `ignore`. */
+  readonly skipReason: string | undefined;
 }
 
 interface Output {
@@ -44,9 +46,9 @@ export async function readLibtestOutput(
   exitCode: number,
 ): Promise<TestResult> {
   const { started: found, all, ms } = await scan(lines);
-  const cases = found.map(({ name, status, output }): CaseResult => {
-    if (exitCode === 0 || status === 'passed' || status === 'skipped')
-      return { suite, name, status: status === 'skipped' ? status : 'passed', ms: 0 };
+  const cases = found.map(({ name, status, output, skipReason }): CaseResult => {
+    if (status === 'skipped') return { suite, name, status, ms: 0, ...(skipReason && { message: skipReason }) };
+    if (exitCode === 0 || status === 'passed') return { suite, name, status: 'passed', ms: 0 };
     return { suite, name, ...failure(output || all.output, exitCode) };
   });
   const whole = { suite, name: suite };
@@ -62,9 +64,10 @@ export async function readLibtestOutput(
 /** The cases in the output of a whole `cargo test`. Those of different programs may have equal names. */
 export async function readCargoText(lines: AsyncIterable<string>): Promise<readonly CaseResult[]> {
   const { started, ms } = await scan(lines);
-  return (ms === null ? [] : started).map(({ name, status, output }) => ({
+  return (ms === null ? [] : started).map(({ name, status, output, skipReason }) => ({
     suite: 'cargo test',
     name,
+    ...(skipReason && { message: skipReason }),
     ...(status === 'passed' || status === 'skipped' ? { status, ms: 0 } : failure(output, FAILED)),
   }));
 }
@@ -115,9 +118,9 @@ function startCase({ started, cases }: Output, line: string): readonly Case[] {
   const name = line.slice(start + 'test '.length, end).trimEnd();
   // Other text that looks similar has spaces, which only the names of doctests contain.
   if (start > 0 && name.replace(MODE, '').includes(' ')) return [];
-  const word = /^(?:ok$|FAILED$|ignored\b)/.exec(line.slice(end + ' ... '.length))?.[0];
+  const [word, skipReason] = /^(?:ok$|FAILED$|ignored\b(?:, (.+))?)/.exec(line.slice(end + ' ... '.length)) ?? [];
   const status = word === undefined ? null : word === 'ok' ? 'passed' : word === 'FAILED' ? 'failed' : 'skipped';
-  const one: Case = { name: name.replace(MODE, ''), status, output: '' };
+  const one: Case = { name: name.replace(MODE, ''), status, output: '', skipReason };
   cases.set(one.name, one);
   started.push(one);
   return [one];

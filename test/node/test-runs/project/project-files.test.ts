@@ -13,13 +13,12 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { doubtsAbout, expectAllTests, hintsFor, noticesOf } from '../../../../node/test-runs/project/differences.ts';
+import { hintsFor, noticesOf } from '../../../../node/test-runs/project/differences.ts';
 import { locateProject } from '../../../../node/test-runs/project/locate-project.ts';
 import { findProjectFiles } from '../../../../node/test-runs/project/project-files.ts';
 import { relocationOf } from '../../../../node/test-runs/project/relocate.ts';
 import { ToolVersions } from '../../../../node/test-runs/project/tool-versions.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { CaseReport } from '../../../../src/testing/report.ts';
 import { listWorkFolder } from '../../../../node/test-runs/project/work-folder.ts';
 import type { WorkerSettings } from '../../../../node/test-runs/settings/settings.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
@@ -145,7 +144,7 @@ describe('a worker on a cluster', () => {
     const { top, open } = await machineWith(
       {
         'r/pnpm-workspace.yaml': '',
-        'r/.gitignore': 'node_modules\ndist\n.env\n# quorate test: without app/out',
+        'r/.gitignore': 'node_modules\ndist\n.env',
         'r/.env': 'secret',
         'r/lib/package.json': '{"exports": {".": "./dist/index.js"}}',
         'r/lib/dist/index.js': '',
@@ -167,7 +166,7 @@ describe('a worker on a cluster', () => {
     const { paths, notices, inWorker } = await open('r/app', { name: 'vitest', env });
     expect(paths).toEqual(expect.arrayContaining(['project/node_modules/.pnpm/x', 'project/lib/dist/index.js']));
     expect(paths).not.toContain('project/.env');
-    expect(notices).toEqual([expect.stringContaining('../.env')]);
+    expect(notices).toEqual(['workers do not get ../.env, out (add --include PATH)']);
     const script =
       'cd project/app; for l in node_modules/lib absolute around; do (cd $l; pwd -P); done; cat node_modules/.bin/tool; echo "$PATH $NODE_OPTIONS"';
     expect((await inWorker(script)).split('\n')).toEqual([
@@ -208,9 +207,8 @@ describe('a worker on a cluster', () => {
   });
 
   it('gets the settings of the shell and none of its secrets, and the user learns what it lacks', async () => {
-    const { open } = await machineWith({
-      'r/test_a.py': `os.environ.get("DATABASE_URL"), "SLOW" in os.environ, os.getenv('GIVEN'), os.getenv('HOME')`,
-    });
+    const { open } = await machineWith({ 'r/.gitignore': '.env', 'r/.env': '' });
+    const ofSession = { LESS: '-R', LS_COLORS: 'di=1', SSH_AUTH_SOCK: '/a', SSL_CERT_FILE: '/etc/a' };
     const settings = { CI: '1', TZ: 'UTC', PYTEST_ADDOPTS: '-W error' };
     const secrets = {
       DATABASE_URL: 'a',
@@ -220,12 +218,12 @@ describe('a worker on a cluster', () => {
       NODE_OPTIONS: '-r /editor.js',
     };
     const { files, notices } = await open('r', {
-      env: { ...settings, ...secrets, GIVEN: 'e' },
-      workers: { env: { GIVEN: 'f' } },
+      env: { ...settings, ...secrets, ...ofSession, GIVEN: 'e', KEY: 'g' },
+      workers: { env: { GIVEN: 'f' }, secrets: ['KEY'] },
     });
     expect(files.env).toEqual({ ...settings, GIVEN: 'f' });
     expect(notices).toEqual([
-      expect.stringMatching(/get DATABASE_URL, GOFLAGS, NODE_OPTIONS, SLOW from your shell.* --env/),
+      "workers do not get .env (add --include PATH), or your shell's AWS_SECRET_ACCESS_KEY, DATABASE_URL, GOFLAGS, NODE_OPTIONS, SLOW (add --env NAME or --secret NAME)",
     ]);
   });
 
@@ -252,104 +250,30 @@ describe('a worker on a cluster', () => {
     expect(files.sources.map(({ path }) => path).filter((path) => path in secrets)).toEqual([]);
     expect(files.sources.map(({ path }) => path)).toEqual(expect.arrayContaining(Object.keys(sent)));
     expect(notices).toEqual([
-      expect.stringMatching(/\.env\.local.*--include/),
       expect.stringMatching(/^uploading .*test_secrets.py/),
+      expect.stringMatching(/\.env\.local.*--include/),
     ]);
     expect((await open('', { workers: { include: ['deploy'] } })).paths).toContain('project/deploy/server.pem');
   });
 
-  it('does not start until the user has decided about each secret or large path', async () => {
-    const large = ['.data/a', '.cache/pip/a'];
-    const ignored = Object.fromEntries([...large, '.data/b', '.env', '.npmrc', 'certs/a.key'].map((one) => [one, '']));
-    const { top, open } = await machineWith({ ...ignored, 'test_a.py': 'listdir()' });
-    for (const path of large) truncateSync(join(top, path), LIMITS.testIgnoredBytes + 1);
-    const check = async (include: string[], without: string[] = []) => {
-      const lines = without.map((path) => `# quorate test: without ${path}`);
-      writeFileSync(join(top, '.gitignore'), ['*', ...lines].join('\r\n'));
-      const { request, files } = await open('', { workers: { include } });
-      expectAllTests(request, files);
-    };
-    await expect(check(['.data/b'], ['', '.en', 'a.key'])).rejects.toThrow('get .data, .env, certs/a.key (');
-    await expect(check(['.data'], ['certs'])).rejects.toMatchObject({
-      next: 'add --include .env, or if no test needs it, add the line "# quorate test: without .env" to .gitignore',
-    });
-    await check(['.env'], ['/.data/', '**/*.key']);
+  it('gets a large ignored path only on request', async () => {
+    const { top, open } = await machineWith({ '.gitignore': '.data', '.data/a': '', '.data/b': '' });
+    truncateSync(join(top, '.data/a'), LIMITS.testIgnoredBytes + 1);
+    const { paths, notices } = await open('', { workers: { include: ['.data/b'] } });
+    expect(paths).toContain('project/.data/b');
+    expect(paths).not.toContain('project/.data/a');
+    expect(notices).toContain('workers do not get .data (add --include PATH)');
+    expect((await open('', { workers: { include: ['.data'] } })).notices).toEqual([]);
   });
 
-  it.each([
-    ['process.env.A', [], null],
-    ['load_dotenv()', [], 'get .env ('],
-    ['load_dotenv()', ['A'], null],
-    ['open(f"certs/{name}")', [], 'get certs/a.key ('],
-  ])('needs a decision only about what `%s` may read, with the secrets %j', async (code, secrets, message) => {
-    const { open } = await machineWith({ '.gitignore': '*', '.env': 'A=a', 'certs/a.key': '', 'app.py': code });
-    const checked = open('', { workers: { secrets } }).then(({ request, files }) => expectAllTests(request, files));
-    await (message === null ? checked : expect(checked).rejects.toThrow(message));
-  });
-
-  it.each(['cases', 'node_modules/linked'])('does not start without the target of the link %s', async (link) => {
+  it.each(['cases', 'node_modules/linked'])('gets the target of the link %s only on request', async (link) => {
     const { open } = await machineWith(
       { 'r/.gitignore': 'node_modules', 'r/node_modules/a': '', 'elsewhere/a': 'found' },
       { [`r/${link}`]: 'TOP/elsewhere', 'r/dangling': '../nothing', 'r/null': '/dev/null' },
     );
-    await expect(open('r', { name: 'jest' })).rejects.toThrow(`do not get ${link} (`);
+    expect((await open('r', { name: 'jest' })).notices).toEqual([`workers do not get ${link} (add --include PATH)`]);
     const { inWorker } = await open('r', { name: 'jest', workers: { include: [link] } });
     expect(await inWorker(`cd project/${link}; pwd -P; cat a`)).toMatch(/^WORK.*\nfound$/);
-  });
-
-  it.each([
-    ['test_a.py', 'if os.getenv("SLOW"):', true],
-    ['t/a', '[ "$SLOW" ] || exit', true],
-    ['jest.config.js', 'process.env.SLOW === "1"', true],
-    ['test_a.py', 'skip("$SLOW"); setenv("SLOW"); os.environ["SLOW"] = os.getenv("SSL_CERT_FILE")', false],
-    ['vendor/test_a.py', 'skipif(os.getenv("SLOW"))', false],
-  ])('doubts a run without a variable of the shell if %s has `%s`: %s', async (path, code, isInDoubt) => {
-    const { open } = await machineWith({ [path]: code });
-    const doubts = async (run: Run) => {
-      const { request, files } = await open('', { ...run, env: { SLOW: '1', SSL_CERT_FILE: '/etc/a' } });
-      return doubtsAbout([], request, files);
-    };
-    expect(await doubts({})).toEqual(isInDoubt ? [expect.stringContaining('of SLOW from')] : []);
-    expect(await doubts({ workers: { env: { SLOW: '1' } } })).toEqual([]);
-  });
-
-  it.each([
-    ['@mark.skipif(not settings.DB_URL)', 'no database', true],
-    ['@needs("db")', 'DB_URL is not set', true],
-    ['@mark.skip\nlog(settings.DB_URL, "skipping")', 'needs a container', false],
-  ])('finds a missing variable behind the skip %j with the reason %j: %s', async (code, message, isInDoubt) => {
-    const { open } = await machineWith({ 'test_a.py': code });
-    const { request, files } = await open('', { env: { DB_URL: 'x', container: 'x' } });
-    const attempts = [{ message }] as unknown as CaseReport['attempts'];
-    const one: CaseReport = { test: 'a', pool: '', suite: 'a', name: 'b', verdict: 'skipped', attempts };
-    expect(doubtsAbout([one], request, files)).toEqual(isInDoubt ? [expect.stringContaining('of DB_URL from')] : []);
-    expect(doubtsAbout([{ ...one, verdict: 'passed' }], request, files)).toEqual([]);
-  });
-
-  it('searches all files of a large project for what workers lack', async () => {
-    const code = 'os.getenv("SLOW"); open(".env")';
-    const { top, open } = await machineWith({ '.gitignore': '.env', '.env': '', 'test_a.py': '', 'test_b.py': code });
-    truncateSync(join(top, 'test_a.py'), LIMITS.testScannedBytes);
-    const { request, files } = await open('', { env: { SLOW: '1' } });
-    expect(() => expectAllTests(request, files)).toThrow('get .env (');
-    expect(doubtsAbout([], request, files)).toEqual([expect.stringContaining('of SLOW from')]);
-  });
-
-  it('searches source code of any size', async () => {
-    const code = `${'\n'.repeat(LIMITS.testScannedBytes)}os.getenv("SLOW"); open(".env")`;
-    const { open } = await machineWith({ '.gitignore': '.env', '.env': '', 'test_a.py': code });
-    const { request, files } = await open('', { env: { SLOW: '1' } });
-    expect(() => expectAllTests(request, files)).toThrow('get .env (');
-    expect(doubtsAbout([], request, files)).toEqual([expect.stringContaining('of SLOW from')]);
-  });
-
-  it('does not pass with a skipped test after an unknown step, unless -t has left it out', async () => {
-    const { open } = await machineWith({ a: '' });
-    const { request, files } = await open('', { name: 'vitest', command: ['npx', 'vitest', '-t', '^a b$'] });
-    const afterStep = { ...request, framework: { ...request.framework, unknownSteps: ['serve'] } };
-    const skipped: CaseReport = { test: 'a', pool: '', suite: 'a', name: 'a > c', verdict: 'skipped', attempts: [] };
-    expect(doubtsAbout([skipped], afterStep, files)).toEqual([]);
-    expect(doubtsAbout([{ ...skipped, name: 'a > b (2)' }], afterStep, files).join()).toContain('serve');
   });
 
   it('gives an edited file another time, even if it has a fixed one here', async () => {

@@ -15,7 +15,6 @@ FRAMEWORKS = {
     "unittest": "unittest",
     "django.core.management.commands.test": "django",
     "tox.plugin": "tox",
-    "nox.logger": "nox",
 }
 
 
@@ -25,14 +24,6 @@ def attach(framework):  # type: (str) -> None
     elif framework == "tox":
         # tox finds its plugins through the metadata of packages.
         sys.path.append(FOLDER)
-    elif framework == "nox":
-        import logging
-
-        handler = logging.FileHandler(os.path.join(os.environ["QUORATE_TEST_OUT"], "skips.log"))
-        handler.stream.write("nox is observed\n")
-        handler.setFormatter(logging.Formatter("nox > %(message)s"))
-        handler.setLevel(logging.WARNING)
-        logging.getLogger("nox").addHandler(handler)
     else:
         __import__("quorate_" + framework).attach()
 

@@ -22,6 +22,11 @@ test('explains a failed assertion, and reports a failed hook besides it', async 
   expect(error).toContain('in the hook');
 });
 
+test('reports the reason of a skip without its place', async () => {
+  const { results } = await read('[ RUN      ] A.One\nt.cc:2: Skipped\nno database\n[  SKIPPED ] A.One (0 ms)\n', 0);
+  expect(results.get('A.One')?.cases).toMatchObject([{ status: 'skipped', message: 'no database' }]);
+});
+
 test('uploads a program of the project', async () => {
   const { path } = await projectFolder({ t: 'usage: --gtest_list_tests' });
   expect(await detectGoogleTest(requestFor('./t', path))).toMatchObject({ installed: ['t'] });

@@ -10,8 +10,12 @@ const LOG = `[INFO] Running p.A
 const PASSED = '<testsuite><testcase classname="p.A$In" name="m" time="0.1"/></testsuite>';
 const FAILED_HOOK = '<testsuite><testcase classname="p.A" name=""><error message="hook"/></testcase></testsuite>';
 
-async function open(build = '', needsList = false, exclude: readonly string[] = []) {
-  const maven = (await detectMaven({ ...requestFor('./mvnw -P verify clean test'), needsList, exclude }))!;
+async function open(build = '', needsList = false, exclude: readonly string[] = [], filter: readonly string[] = []) {
+  const maven = (await detectMaven({
+    ...requestFor('./mvnw -P verify clean test'),
+    needsList,
+    patterns: { filter, exclude },
+  }))!;
   return { maven, tests: await maven.readList(await recorded(0, { list, build })) };
 }
 
@@ -124,6 +128,35 @@ test('excludes one of several executions of a class', async () => {
   const both = { ...only, 'selected-1-a@first/TEST-p.A.xml': PASSED };
   expect(casesOf(await maven.readResults(tests, await recorded(0, only)))).toEqual(['p.A#p.A failed']);
   expect(casesOf(await maven.readResults(tests, await recorded(0, both)))).toEqual(['p.A$In#m passed']);
+});
+
+test.each([
+  [String.raw`p\.A \(a@first\)`, ['p.A']],
+  [String.raw`^p.A \(.*first`, ['p.A']],
+  ['@first', ['p.A', 'p.B']],
+  [String.raw`\(a@f|none`, ['p.A', 'p.B']],
+])('the filter `%s` selects one execution, for which %j have to run', async (filter, filteredLater) => {
+  const { maven, tests } = await open('', true, [], [filter]);
+  maven.run(tests);
+  expect(maven.configured?.()).toEqual({ filteredLater });
+  const both = { 'selected-1-a@first/TEST-p.A.xml': PASSED, 'selected-2-a@second/TEST-p.A.xml': FAILED_HOOK };
+  expect(casesOf(await maven.readResults(tests, await recorded(0, both)))).toEqual(['p.A$In#m passed']);
+});
+
+test.each([[['(?:A|B)$']], [['@first', 'p']]])('the filters %j select classes with all executions', async (filters) => {
+  const { maven, tests } = await open('', true, [], filters);
+  expect(maven.configured?.()).toEqual({});
+  const files = { 'selected-2-a@second/TEST-p.A.xml': FAILED_HOOK };
+  expect(casesOf(await maven.readResults(tests, await recorded(0, files)))).toEqual(['p.A#p.A failed']);
+});
+
+test.each([
+  ['mvn test -Dtest=A,B', ''],
+  ['mvn test', '<failIfNoTests>true</failIfNoTests>'],
+])('lists the classes of `%s` with `%s` as one unit if they are filtered', async (command, build) => {
+  const maven = (await detectMaven({ ...requestFor(command), needsList: true }))!;
+  const tests = await maven.readList(await recorded(0, { list, build }));
+  expect(tests.map(({ unit }) => unit)).toEqual(Array(3).fill('all classes'));
 });
 
 test('passes without cases only if the build has run', async () => {

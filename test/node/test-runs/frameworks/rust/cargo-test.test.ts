@@ -21,6 +21,11 @@ test('explains a failure, whose captured output may be that of another test prog
   });
 });
 
+test('reports why a test is ignored', async () => {
+  const { results } = await read('test a ... ignored, needs a database\ntest result: ok. finished in 0.01s\n', 0);
+  expect(results.get('demo tests/it.rs')?.cases).toMatchObject([{ status: 'skipped', message: 'needs a database' }]);
+});
+
 test('fails a binary that crashes, and names one that hangs', async () => {
   expect(casesOf(await read('test a ... ok\n', 134))).toEqual([
     'demo tests/it.rs#a passed',
