@@ -2,7 +2,7 @@ import type { JobId } from '../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { UsageError } from '../../client/usage-error.ts';
-import type { CommandContext } from '../terminal/command-context.ts';
+import type { ActionContext } from '../terminal/result.ts';
 import type { FileOptions } from './options.ts';
 import { resolveJobId } from './resolve-id.ts';
 
@@ -10,7 +10,7 @@ type Files = Pick<JobSpec, 'inputs' | 'outputs' | 'caches' | 'dependsOn'>;
 
 /** Returns the part of a spec that describes the files of a job, after uploading the folders that it names. */
 export async function filesFromFlags(
-  context: CommandContext,
+  context: ActionContext,
   client: QuorateClient,
   { input, gitIgnore, outputsOf = [], writable, output, cache }: FileOptions,
 ): Promise<Files> {

@@ -1,6 +1,6 @@
 import { formatDuration, formatSeconds } from '../../../src/api/wording/format.ts';
-import type { CommandContext } from './command-context.ts';
 import type { Output } from './output.ts';
+import type { ActionContext } from './result.ts';
 import { cut, widthOf } from './text-width.ts';
 
 export interface ProgressOptions {
@@ -41,8 +41,8 @@ const BAR_WIDTH = { min: 8, max: 24 } as const;
 const CLEAR = '\r\u001b[K';
 
 /**
- * Shows progress on standard error: as a bar on a terminal, and as an occasional line elsewhere. Call `clear` before
- * printing anything else, so that it appears above the bar.
+ * Shows progress on standard error, except with --json: as a bar on a terminal, and as an occasional line elsewhere.
+ * Call `clear` before printing anything else, so that it appears above the bar.
  */
 export class Progress implements Disposable {
   readonly #stderr: Output;
@@ -56,7 +56,11 @@ export class Progress implements Disposable {
   #detail = '';
   #isShown = false;
 
-  constructor({ stderr }: Pick<CommandContext, 'stderr'>, options: ProgressOptions, ticker: Ticker = TICKER) {
+  constructor(
+    { stderr, format }: Pick<ActionContext, 'stderr' | 'format'>,
+    options: ProgressOptions,
+    ticker: Ticker = TICKER,
+  ) {
     this.#stderr = stderr;
     this.#options = options;
     this.#ticker = ticker;
@@ -64,7 +68,7 @@ export class Progress implements Disposable {
     this.#startedAt = ticker.now();
     this.#rate.add(0, this.#startedAt);
     this.#stopTicking =
-      options.quiet === true
+      options.quiet === true || format === 'json'
         ? () => undefined
         : stderr.isTerminal
           ? ticker.every(FRAME_MS, () => this.#draw())

@@ -1,7 +1,7 @@
 import { makeWhole } from '../../client/write-whole.ts';
-import type { CommandContext } from './command-context.ts';
 import { undoneByInterrupt } from './interrupt.ts';
 import { Progress } from './progress.ts';
+import type { ActionContext } from './result.ts';
 
 interface FolderSource {
   /** Returns the number of entries, or null if it is unknown. */
@@ -10,7 +10,7 @@ interface FolderSource {
 }
 
 /** Creates a new folder atomically, and shows the progress. An interrupt leaves nothing behind. */
-export function downloadFolder(context: CommandContext, path: string, { count, writeTo }: FolderSource): Promise<void> {
+export function downloadFolder(context: ActionContext, path: string, { count, writeTo }: FolderSource): Promise<void> {
   return undoneByInterrupt(context, `${path} was not created`, async (signal) => {
     using progress = new Progress(context, { what: 'files and folders written', total: await count(signal) });
     await makeWhole(path, (folder) => writeTo(folder, signal, () => progress.increment()));
@@ -19,7 +19,7 @@ export function downloadFolder(context: CommandContext, path: string, { count, w
 
 /** Passes the chunks of a transfer through, and shows its progress. @param size in bytes */
 export async function* withProgress(
-  context: Pick<CommandContext, 'stderr'>,
+  context: ActionContext,
   chunks: AsyncIterable<Uint8Array>,
   size: number,
 ): AsyncGenerator<Uint8Array, void> {

@@ -3,9 +3,9 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { scanFolder, type ScannedEntry, type ScanOptions } from '../../blobs/trees/scan-folder.ts';
 import { uploadTree } from '../../client/upload-tree.ts';
 import { UsageError } from '../../client/usage-error.ts';
-import type { CommandContext } from './command-context.ts';
 import { undoneByInterrupt } from './interrupt.ts';
 import { Progress } from './progress.ts';
+import type { ActionContext } from './result.ts';
 
 interface UploadOptions {
   readonly ignore: 'nothing' | 'git';
@@ -18,7 +18,7 @@ interface UploadOptions {
  * @throws UsageError if it is not a folder; Rejection `invalidTree`, `tooLarge`
  */
 export async function uploadWithProgress(
-  context: CommandContext,
+  context: ActionContext,
   client: QuorateClient,
   folder: string,
   { ignore, ifInterrupted }: UploadOptions,
@@ -39,7 +39,7 @@ export async function uploadWithProgress(
 }
 
 async function* counted(
-  context: CommandContext,
+  context: ActionContext,
   folder: string,
   options: ScanOptions,
 ): AsyncGenerator<ScannedEntry, void> {

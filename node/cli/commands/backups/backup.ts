@@ -52,7 +52,7 @@ export const backup: Action<typeof BACKUP> = {
     }
     const passphrase = await readNewPassphrase(context, options);
     const target = await openTarget(name, context.env);
-    using progress = new Progress(context, { what: 'blobs sent', total: null, quiet: options.json });
+    using progress = new Progress(context, { what: 'blobs sent', total: null });
     const make = (signal: AbortSignal): Promise<BackedUp> =>
       backUp(
         { client, target },
@@ -128,7 +128,7 @@ export const backup: Action<typeof BACKUP> = {
     const target = await openTarget(name, context.env);
     const [found, ...others] = await findBackups(target, options).catch(suggestOtherBackup);
     if (passphrase !== null) await openBackupKeys(found, passphrase);
-    using progress = new Progress(context, { what: 'blobs verified', total: null, quiet: options.json });
+    using progress = new Progress(context, { what: 'blobs verified', total: null });
     for (const one of [found, ...others]) {
       await verifyBackup(target, one, () => progress.increment()).catch((error: unknown) => {
         if (others.length > 0 && error instanceof Fault) error.message = `cluster ${one.clusterId}: ${error.message}`;

@@ -17,10 +17,7 @@ interface Outcome {
 
 /** Makes a backup, and reports to the cluster how it ended. */
 export async function reported<Made>(
-  {
-    context,
-    client,
-  }: { readonly context: Pick<ActionContext, 'stderr'>; readonly client: Pick<QuorateClient, 'call'> },
+  { context, client }: { readonly context: Pick<ActionContext, 'print'>; readonly client: Pick<QuorateClient, 'call'> },
   { scope, target }: BackupAttempt,
   make: () => Promise<Made>,
   outcomeOf: (made: Made) => Outcome = () => ({}),
@@ -38,7 +35,9 @@ export async function reported<Made>(
     // Clusters below level 3 keep no such record.
     if (error instanceof ApiError && (error.status === 404 || error.code === 'needsUpgrade')) return;
     const why = plain(errorMessage(error));
-    await context.stderr.line(`quorate: warning: the backup is complete, but the cluster has not recorded it: ${why}`);
+    await context.print({
+      note: `quorate: warning: the backup is complete, but the cluster has not recorded it: ${why}`,
+    });
   });
   return made;
 }

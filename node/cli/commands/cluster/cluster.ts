@@ -35,9 +35,9 @@ export const cluster: Action<typeof CLUSTER> = {
     // A removed node no longer knows the leader, or the health of the others.
     await context.print(view.node === id ? { value: view } : await clusterResult(context, client, view));
     const others = view.members.flatMap((member) => (member.id === id ? [] : (member.http ?? [])));
-    if (view.node === id && (others.length > 0 || context.format !== 'json')) {
+    if (view.node === id) {
       const next = others.length > 0 ? ` Use another: --url ${others.join(',')}` : '';
-      await context.stderr.line(`The contacted node was removed and is stopping.${next}`);
+      await context.print({ note: `The contacted node was removed and is stopping.${next}` });
     }
     return EXIT.done;
   },

@@ -84,7 +84,7 @@ export async function execInJob(
       const exitCode = end.exitCode ?? exitCodeOfSignal(end.signal) ?? EXIT.failed;
       if (end.jobEnded !== true) return exitCode;
       if (jobEnded !== undefined) return await jobEnded();
-      await context.stderr.line(`quorate: job ${id} has ended, which also ended this command`);
+      await context.print({ note: `quorate: job ${id} has ended, which also ended this command` });
       // Machines before version 0.4 report 0 for a command that has handled TERM.
       return exitCode === 0 ? EXIT.failed : exitCode;
     } catch (error) {

@@ -80,7 +80,7 @@ async function waitForGroup(
   { quiet, endsAt, signal }: WaitOptions,
 ): Promise<GroupView> {
   using progress = new Progress(context, { what: 'ended', total: null, quiet });
-  using _ = reportWaits(context, client, awaitedGroup(client, first.id), { progress, endsAt });
+  using _ = reportWaits(context, client, awaitedGroup(client, first.id), progress);
   let view = first;
   while (view.state !== 'finished' && performance.now() < endsAt) {
     const { counts } = view;

@@ -130,8 +130,8 @@ class ForegroundJob {
   }
 
   async #cancel(id: string): Promise<void> {
-    const { stderr } = this.#context;
-    if (stderr.isTerminal) await stderr.line(`quorate: cancelling ${id}; press Ctrl-C again to exit immediately`);
+    const { stderr, format, print } = this.#context;
+    if (stderr.isTerminal) await print({ note: `quorate: cancelling ${id}; press Ctrl-C again to exit immediately` });
     try {
       const job = await this.#client.jobs.cancel(id, { signal: this.#detach.signal });
       // The shell waits for this process, and nobody waits for the end of the job.
@@ -139,8 +139,9 @@ class ForegroundJob {
         this.#detach.abort(new Error('the output was closed'));
     } catch (error) {
       if (this.#detach.signal.aborted || (error instanceof ApiError && error.code === 'alreadyFinal')) return;
-      if (isTemporary(error)) return this.#detach.abort(error);
-      await reportError(stderr, error, { format: this.#context.format, command: 'run' });
+      // With --json, an error must end the command.
+      if (isTemporary(error) || format === 'json') return this.#detach.abort(error);
+      await reportError(stderr, error, { format, command: 'run' });
     }
   }
 
@@ -151,11 +152,12 @@ class ForegroundJob {
       id === null
         ? { what: 'interrupted before the response; the job may have been submitted', next: 'quorate job list' }
         : {
-            what: isTemporary(reason)
-              ? `could not cancel job ${id}, which may still be running: ${reason.message}`
-              : this.#interruptedBy === 'SIGPIPE'
-                ? `the output was closed, so the cancellation of job ${id} was requested`
-                : `detached from job ${id}, which may still be running`,
+            what:
+              isTemporary(reason) || reason instanceof ApiError
+                ? `could not cancel job ${id}, which may still be running: ${reason.message}`
+                : this.#interruptedBy === 'SIGPIPE'
+                  ? `the output was closed, so the cancellation of job ${id} was requested`
+                  : `detached from job ${id}, which may still be running`,
             next: nextFor(id),
           };
     const exitCode = interruptExitCode(this.#interruptedBy ?? 'SIGINT');

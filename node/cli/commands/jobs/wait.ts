@@ -103,7 +103,7 @@ export async function waitForAll(
   let ended = 0;
   const remaining = ids.values();
   const unfinished = new Set(ids);
-  using _ = reportWaits(context, client, awaitedJobs(unfinished), { progress, endsAt });
+  using _ = reportWaits(context, client, awaitedJobs(unfinished), progress);
   async function poll(): Promise<void> {
     for (const id of remaining) {
       const timeout = endsAt === undefined ? {} : { timeoutMs: Math.max(0, endsAt - performance.now()) };

@@ -31,14 +31,18 @@ function fakeTicker() {
 function onTerminal(options: Partial<ProgressOptions> = {}, terminal = new FakeTerminal()) {
   const ticker = fakeTicker();
   const stderr = new Output(terminal);
-  const progress = new Progress({ stderr }, { what: 'ended', total: 200, ...options }, ticker);
+  const progress = new Progress({ stderr, format: 'text' }, { what: 'ended', total: 200, ...options }, ticker);
   return { ticker, terminal, stderr, progress };
 }
 
 function onPipe(options: Partial<ProgressOptions> = {}) {
   const ticker = fakeTicker();
   const pipe = new PassThrough();
-  const progress = new Progress({ stderr: new Output(pipe) }, { what: 'ended', total: 200, ...options }, ticker);
+  const progress = new Progress(
+    { stderr: new Output(pipe), format: 'text' },
+    { what: 'ended', total: 200, ...options },
+    ticker,
+  );
   return { ticker, progress, text: () => String(pipe.read() ?? '') };
 }
 

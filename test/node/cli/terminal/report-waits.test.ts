@@ -68,30 +68,31 @@ it.each([
   expect(stdout).not.toContain('cannot start');
 });
 
-it('says it in one line with the fields of every error with --json', async () => {
-  const { stdout, stderr } = await waitInVain(['run', '--json', '--', 'true']);
-  expect(JSON.parse(stderr)).toEqual({
-    type: 'about:blank',
-    title: 'Failed',
-    code: 'cannotStart',
-    detail: expect.stringContaining(JOB_ID),
-    next: expect.stringContaining('add a machine'),
-    exitCode: 1,
-  });
-  expect(stdout).toBe('');
-});
-
-it.each(['wait', 'group wait'])('prints only the error that ends %s --timeout --json', async (line) => {
+it.each([
+  'run --json -- true',
+  'wait --json ID',
+  'group wait --json ID',
+  'wait --json ID --timeout 1h',
+  'group wait --json ID --timeout 1h',
+])('reports neither progress nor the reason of a wait with --json: %s', async (line) => {
   const group = { id: JOB_ID, state: 'open', index: 1, counts: { queued: 1, running: 0 } };
-  cli.api.handler = ({ path }, response) => {
-    if (!path.endsWith('/wait'))
-      answerJson(response, path.startsWith('/v1/groups') ? group : jobView({ state: 'queued' }));
+  const isWait = (path = ''): boolean => path.endsWith('/wait');
+  const cancelled = Promise.withResolvers<void>();
+  let job = jobView({ state: 'queued', attempts: [] });
+  cli.api.handler = async ({ path }, response) => {
+    if (path.endsWith('/cancel')) cancelled.resolve();
+    if (isWait(path)) await cancelled.promise;
+    answerJson(response, path.startsWith('/v1/groups') ? group : job);
   };
-  const command = start([...line.split(' '), JOB_ID, '--timeout', '1h', '--json', '-q']);
-  await expect.poll(() => cli.api.requests.at(-1)?.path).toMatch(/wait$/);
-  const checks = vi.getTimerCount();
+  const command = start(line.replace('ID', JOB_ID).split(' '));
+  await expect.poll(() => isWait(cli.api.requests.at(-1)?.path)).toBe(true);
+  const timers = vi.getTimerCount();
+  job = jobView({ state: 'cancelled', attempts: [] });
   command.interrupt();
-  expect([checks, JSON.parse((await command.ended).stderr)]).toMatchObject([0, { code: 'interrupted' }]);
+  const { stderr } = await command.ended;
+
+  expect(timers).toBe(0);
+  expect(stderr).toMatch(/^(\{.*"code":"interrupted".*\}\n)?$/);
 });
 
 it('sends no request and leaves no timer for a short job', async () => {
