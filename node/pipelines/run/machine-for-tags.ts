@@ -1,35 +1,59 @@
-/** By constraint, the words that ask for it in the tags of GitLab's hosted runners and in the usual ones of others. */
-const PLATFORMS: Readonly<Record<string, RegExp>> = {
-  'os == win32': wordPattern('(?:ms)?windows[a-z]*|win|win2k|winserver|msvc|msbuild|vs20|visual-?studio|powershell'),
-  'os == darwin': wordPattern('mac(?:osx?|mini|book|studio)?|os-?x|darwin|xcode|ios|apple'),
-  'os == linux': wordPattern('linux|ubuntu|debian|centos|rhel|fedora'),
-  'os == freebsd': wordPattern('freebsd'),
-  'os == openbsd': wordPattern('openbsd'),
-  'os == netbsd': wordPattern('netbsd'),
-  'os == sunos': wordPattern('solaris|illumos'),
-  'os == aix': wordPattern('aix'),
-  'arch == amd64': wordPattern('amd64|x86-64|x64'),
-  'arch in (amd64, ia32)': wordPattern('x86(?!-64)|i[36]86'),
-  'arch == arm64': wordPattern(
-    'arm64(?:v8)?|aarch64|armv[89]|graviton|apple-silicon|mac(?:os)?-(?:[a-z]+-)?m\\d(?:pro)?',
-  ),
-  'arch in (arm, arm64)': wordPattern('arm(?!64)|armhf|armel|arm(?:32)?v[67]l?|raspberry(?:pi)?|rpi'),
-  'arch in (ppc64, ppc64le)': wordPattern('ppc|ppc64(?:le|el)|powerpc'),
-  'arch == s390x': wordPattern('s390x?'),
-  'arch == riscv64': wordPattern('risc-?v'),
-  'arch == loong64': wordPattern('loong(?:arch)?'),
-};
-const GPU = wordPattern('(?:multi|v)?gpus?|cuda|nvidia|rocm|[ahv]100|rtx|tesla');
+/** A name of a platform, and the values of a runner's label that it allows. */
+type Platform = readonly [name: string, values: readonly string[]];
 
-/** What tags say about the machine of a job. A success on another kind of machine would prove nothing. */
+const SYSTEMS: readonly Platform[] = [
+  ['(?:ms)?windows(?:server)?|win(?:2k|server)?|msvc|vs20|visual-?studio', ['win32']],
+  ['mac(?:osx?|-?mini|book|-?studio)?|os-?x|darwin|xcode', ['darwin']],
+  ['linux|ubuntu|debian|centos|rhel|fedora', ['linux']],
+  ['freebsd', ['freebsd']],
+  ['openbsd', ['openbsd']],
+  ['netbsd', ['netbsd']],
+  ['solaris|illumos', ['sunos']],
+  ['aix', ['aix']],
+];
+const ARCHITECTURES: readonly Platform[] = [
+  ['amd64|x86-64|x64', ['amd64']],
+  ['x86(?!-64)|i[36]86', ['amd64', 'ia32']],
+  ['arm64(?:v8)?|aarch64|armv[89]|graviton|apple-silicon|(?<=mac.*-)m\\d(?:pro)?', ['arm64']],
+  ['arm(?!64)|armhf|armel|arm(?:32)?v[67]l?|raspberry-?pi|rpi', ['arm', 'arm64']],
+  ['ppc|ppc64(?:le|el)|powerpc', ['ppc64', 'ppc64le']],
+  ['s390x?', ['s390x']],
+  ['risc-?v', ['riscv64']],
+  ['loong(?:arch)?', ['loong64']],
+];
+const GPU = '(?:multi|v)?gpus?|cuda|nvidia|rocm|[ahv]100|rtx';
+/** These words describe any runner. The tags of GitLab's hosted runners consist of them and of platforms. */
+const GENERAL = 'saas|shared|runner|docker|shell|vm|server|os|latest|standard|small|medium|\\d?x?large|\\d';
+
+const NAMES = [...SYSTEMS, ...ARCHITECTURES].map(([name]) => name);
+const KNOWN_WORDS = new RegExp(wordPattern([...NAMES, GPU, GENERAL].join('|')), 'g');
+
+/**
+ * What tags say about the machine of a job. A success on another kind of machine would prove nothing. A tag with any
+ * other word, such as `windows-team` or `no-gpu`, may mean something else, and says nothing.
+ */
 export function machineForTags(tags: readonly string[]): { readonly constraints: string[]; readonly hasGpu: boolean } {
-  const names = tags.map((tag) => tag.toLowerCase().replaceAll(/[^a-z0-9]+/g, '-'));
-  const isNamed = (word: RegExp): boolean => names.some((name) => word.test(name));
-  const constraints = Object.entries(PLATFORMS).flatMap(([constraint, word]) => (isNamed(word) ? constraint : []));
-  return { constraints, hasGpu: isNamed(GPU) };
+  const descriptions = tags
+    .map((tag) => tag.toLowerCase().replaceAll(/[^a-z0-9]+/g, '-'))
+    .filter((tag) => /^-*$/.test(tag.replaceAll(KNOWN_WORDS, '')));
+  const isNamed = (name: string): boolean => descriptions.some((tag) => wordPattern(name).test(tag));
+  const named = (platforms: readonly Platform[]) => platforms.filter(([name]) => isNamed(name));
+  return {
+    constraints: [...constraintsOn('os', named(SYSTEMS)), ...constraintsOn('arch', named(ARCHITECTURES))],
+    hasGpu: isNamed(GPU),
+  };
 }
 
-/** Also matches before a version, as in `win10`, but not after a negation, as in `no-gpu`. */
+/** A runner that builds for several platforms has the tags of all, so tags that contradict each other allow each. */
+function constraintsOn(label: string, platforms: readonly Platform[]): readonly string[] {
+  const all = [...new Set(platforms.flatMap(([, values]) => values))];
+  if (all.length === 0) return [];
+  const common = all.filter((value) => platforms.every(([, values]) => values.includes(value)));
+  const allowed = common.length > 0 ? common : all;
+  return [allowed.length === 1 ? `${label} == ${allowed[0]}` : `${label} in (${allowed.join(', ')})`];
+}
+
+/** Matches whole words, also with a version as in `win10`. */
 function wordPattern(words: string): RegExp {
-  return new RegExp(`(?<![a-z]|\\b(?:no[nt]?|without)-)(?:${words})(?![a-z])`);
+  return new RegExp(`\\b(?:${words})\\d*\\b`);
 }

@@ -95,6 +95,11 @@ describe('the spec of a job', () => {
     ['saas-linux-small-$ARCH', ['os == linux', 'arch == arm64'], undefined],
     ['saas-linux-medium-amd64-gpu-standard', ['os == linux', 'arch == amd64'], 1],
     ['cuda12', [], 1],
+    ['ios-team windows-team mac-address linux-fans arm-templates gpu-optional tesla-app win-back', [], undefined],
+    ['ios apple tesla powershell deploy-to-windows cross-arm64 saas-gpu-billing', [], undefined],
+    ['docker-windows-2022 gpu-runner', ['os == win32'], 1],
+    ['ubuntu-22.04 arm arm64', ['os == linux', 'arch == arm64'], undefined],
+    ['amd64 arm64', ['arch in (amd64, arm64)'], undefined],
   ])('needs the machine that the tags %s name, if no runner has them', async (tags, constraints, gpu) => {
     const spec = await specOf({ tags: tags.split(' '), variables: { ARCH: 'arm64' } }, [], 'ignore');
     expect([spec.constraints, spec.resources?.gpu]).toEqual([constraints, gpu]);
