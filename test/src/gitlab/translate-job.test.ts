@@ -135,11 +135,34 @@ describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => 
     expect(read('build/seen')).toBe('750\n700\n700\n700\n');
   });
 
-  it('fails if it cannot keep or restore the times of artifacts', async () => {
-    const before = 'command() { [ "$2" != stat ]; }; mkdir in; : >in.attributes';
-    const failure = { status: 1, stdout: expect.stringContaining('need the program stat') };
-    expect(await run(keeping(': >a', { paths: ['a'] }), { before })).toMatchObject(failure);
-    expect(await run({ dependencies: ['in'] }, { before })).toMatchObject(failure);
+  it.each(['stat', 'sort', 'touch', 'chmod'])(
+    'passes on artifacts and caches without %s, and warns once',
+    async (name) => {
+      const files = { paths: ['cached'], exclude: [], untracked: false, when: 'always' } as const;
+      const cache = `${FOLDERS.caches}/0`;
+      const job = {
+        ...keeping('cat cached received >made', { paths: ['made'] }),
+        sources: { kind: 'uploaded' },
+        dependencies: ['in'],
+        caches: [{ ...files, key: 'k', fallbackKeys: [], policy: '', unprotect: false }],
+      } as const;
+      const before = `mkdir -p in ${cache}; echo a >${cache}/cached; echo b >in/received
+      echo '5 600 ./cached' >${cache}/.quorate-attributes; echo '5 600 ./received' >in.attributes
+      command() { [ "$2" != ${name} ]; }`;
+      const { cwd, status, stdout, read } = await run(job, { before });
+
+      expect(status, stdout).toBe(0);
+      expect(stdout.match(/WARNING.*/g)).toEqual([expect.stringContaining(`the program ${name} is missing`)]);
+      expect(read('artifacts/made')).toBe('a\nb\n');
+      expect(readdirSync(join(cwd, cache))).toEqual(['cached']);
+      expect(existsSync(join(cwd, 'artifacts.attributes'))).toBe(false);
+    },
+  );
+
+  it('does not let artifacts look older than the checkout if it cannot apply their list', async () => {
+    const job = { sources: { kind: 'uploaded' }, dependencies: ['in'], steps: [['test ! a -nt b']] } as const;
+    const before = 'mkdir build in; touch -d @5 build/a in/b; : >in.attributes; command() { [ "$2" != sort ]; }';
+    expect(await run(job, { before })).toMatchObject({ status: 0 });
   });
 
   it('lists the times of a cache from level 4, also those of npm packages', async () => {

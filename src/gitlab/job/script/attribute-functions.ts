@@ -82,24 +82,34 @@ exit 0`;
 /**
  * `_list_attributes FOLDER LIST` records the modes and times that the files of the folder have in the project,
  * and `_set_attributes LIST` restores them, in sh because dash is faster than bash. `_make_recent FOLDER` gives inputs
- * the time of the job's start, as a clone does.
+ * the time of the job's start, as a clone does. An image may lack the programs for this. Then files are passed on
+ * without a list, and the log says so once.
  */
-const ATTRIBUTES = `_has_programs() {
+const ATTRIBUTES = `_has_warned=
+_has_programs() {
   for _name in stat sort touch chmod; do
-    command -v $_name >/dev/null || { echo "Artifacts and caches need the program $_name"; return 1; }
+    command -v $_name >/dev/null && continue
+    [ "$_has_warned" ] || echo "WARNING: artifacts and caches lose their modes and times, because the program $_name is missing"
+    _has_warned=1
+    return 1
   done
 }
-_make_recent() { [ ! -d "$1" ] || _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$GITLAB_ENV"; }
+_make_recent() {
+  [ -d "$1" ] && command -v touch >/dev/null || return 0
+  _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$GITLAB_ENV"
+}
 _list_attributes() {
   [ -d "$1" ] || return 0
+  rm -f "$2" || return
+  _has_programs || return 0
   case $_system in darwin/) _stat='/usr/bin/stat -L -f "%m %Lp %N"' ;; *) _stat='stat -L -c "%Y %a %n"' ;; esac
-  _has_programs && rm -f "$2" && _for_tree "$1" ${quote(PRINT_LINES)} "$_project" >"$_files/.list" &&
+  _for_tree "$1" ${quote(PRINT_LINES)} "$_project" >"$_files/.list" &&
     LC_ALL=C sort "$_files/.list" >"$2"
 }
 _set_attributes() {
-  [ ! -f "$1" ] || (
+  [ ! -f "$1" ] || ! _has_programs || (
     export LC_ALL=C TZ=UTC0 _system _newline
-    _has_programs && cd "$_project" && exec sh -c ${quote(APPLY_LIST)} "$_root/$1"
+    cd "$_project" && exec sh -c ${quote(APPLY_LIST)} "$_root/$1"
   )
 }`;
 

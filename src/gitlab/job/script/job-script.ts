@@ -145,15 +145,17 @@ function identityToken(key: string, audience: string): string {
 
 /** Artifacts replace the files of caches, and these replace those of the repository. */
 function prepare(job: CiJob, { names, settings, caches }: ScriptContents): readonly string[] {
-  const touchCheckout = `! command -v touch >/dev/null || _make_recent ${FOLDERS.project} || _fail 1`;
+  const touchCheckout = `_make_recent ${FOLDERS.project} || _fail 1`;
   return [
     ...(job.sources.kind === 'uploaded' && sharesFiles(job) ? [touchCheckout] : []),
-    // An earlier version has made no list.
-    ...job.dependencies.map((folder) => `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] || _make_recent ${quote(folder)}`),
+    // Artifacts that do not get their times back must not look older than the checkout.
+    ...job.dependencies.map(
+      (folder) => `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] && _has_programs || _make_recent ${quote(folder)}`,
+    ),
     ...getSources(job, settings, names),
     ...caches.flatMap(({ spec: { path } }) => [
       `[ ! -f ${path}/${CACHE_ATTRIBUTES} ] || mv ${path}/${CACHE_ATTRIBUTES} ${path}${ATTRIBUTES_SUFFIX}`,
-      `! _has_programs || ${restoreFiles(path)}`,
+      restoreFiles(path),
       `rm -rf ${path}`,
     ]),
     ...job.dependencies.map((folder) => `${restoreFiles(folder)} || _fail 1`),
