@@ -1,11 +1,12 @@
 import { levelHas } from '../base/features.ts';
 import { LIMITS } from '../base/limits.ts';
+import { isDockerDaemon } from '../content/images/docker-daemon.ts';
 import type { JobSpec } from '../jobs/spec.ts';
 import { planCaches } from './job/caches.ts';
 import { type CiJob, FOLDERS } from './job/ci-job.ts';
 import { isJobToken } from './job/cluster-registry.ts';
 import { containersOf } from './job/containers.ts';
-import { withPrivilegedDaemons } from './job/docker-service.ts';
+import { unprivilegedWarning, withPrivilegedDaemons } from './job/docker-service.ts';
 import { ATTRIBUTES_SUFFIX } from './job/file-attributes.ts';
 import { withRunnerVariables } from './job/runner-variables.ts';
 import { jobScript } from './job/script/job-script.ts';
@@ -38,10 +39,13 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
   // GitLab ends the keys of protected refs like this, and other jobs must not read their caches.
   const isProtected = /-protected[. ]*$/.test(settings.cacheFallbackKey.slice(-LIMITS.nameLength));
   const caches = planCaches(job, names, isProtected ? '' : settings.cacheFallbackKey);
+  const { whyUnprivileged } = job;
+  const daemons = containers.fields.services?.filter(({ image }) => isDockerDaemon(image)) ?? [];
   const warnings = [
     ...job.warnings,
     ...settings.warnings,
     ...containers.warnings,
+    ...(whyUnprivileged === undefined ? [] : daemons.map(({ image }) => unprivilegedWarning(image, whyUnprivileged))),
     ...(isProtected ? ['CACHE_FALLBACK_KEY is ignored: it must not end with -protected'] : []),
   ];
   const secrets = [...variables].filter((one) => one.private && !isJobToken(one)).map((one) => placeOf(one).secret);
@@ -59,5 +63,5 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
     ...(job.afterScript.length > 0 &&
       levelHas(level, 'spec.cancelGracePeriod') && { cancelGracePeriod: `${graceMs}ms` }),
   };
-  return { spec: withPrivilegedDaemons(spec), settings, names };
+  return { spec: whyUnprivileged === undefined ? withPrivilegedDaemons(spec) : spec, settings, names };
 }

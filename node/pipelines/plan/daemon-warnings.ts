@@ -1,4 +1,4 @@
-import { isDockerDaemon } from '../../../src/gitlab/job/docker-service.ts';
+import { isDockerDaemon } from '../../../src/content/images/docker-daemon.ts';
 import type { Problem } from '../config/problem.ts';
 import type { Definitions } from './definitions.ts';
 import { Findings } from './findings.ts';
@@ -27,7 +27,7 @@ export function daemonWarnings({ config, jobs }: Definitions, users: readonly Im
         variables.expand(typeof service === 'string' ? service : service.name),
       );
       if (daemon === null || !isDockerDaemon(daemon)) return [];
-      const message = `the service ${daemon} needs a token and a machine with --privileged (docs/guides/docker.md)`;
+      const message = `the service ${daemon} needs a token and a machine with --privileged if the job uses Docker (docs/guides/docker.md)`;
       return [{ ...config.positionOf(path), message, daemon }];
     });
   });

@@ -41,6 +41,8 @@ export interface Placement {
   readonly level: number;
   /** What the job gets unless the settings of the pipeline say it. Absent: `own`. */
   readonly access?: 'project' | undefined;
+  /** Why the cluster has refused privileges for its Docker daemons. Absent: it asks for them. */
+  readonly whyUnprivileged?: string;
 }
 
 /** @throws Rejection when the cluster cannot run such a job */
@@ -57,7 +59,8 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
   const machine = isIgnored ? machineForTags(tags) : { constraints: tags.map(constraintOf), hasGpu: false };
   const required = [...constraints, ...machine.constraints];
   const template = { constraints: required, outputs: ciJob.artifacts.size > 0 ? [REGISTRY_ADDRESS_FILE] : [] };
-  const { spec, settings } = translateJob({ ...ciJob, warnings }, template, placement.level);
+  const { whyUnprivileged, level } = placement;
+  const { spec, settings } = translateJob({ ...ciJob, warnings, whyUnprivileged }, template, level);
   const outputsOf = artifactsFrom.map((id, at) => ({ job: id, at: `${FOLDERS.dependencies}/${at}` }));
   const common = commonFields(start);
   return {

@@ -16,7 +16,7 @@ import { planChild } from './child-pipeline.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
 import { failureSpec, type Placement, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
 import { allPipelines, type JobState, type PipelineState } from './pipeline-state.ts';
-import { LABELS, type RunRecord, storeRecord } from './record.ts';
+import { type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
 import type { StoredRun } from './stored-run.ts';
 
@@ -28,9 +28,6 @@ export interface ActivePipeline {
 
 type Due<Job extends PlannedJob> = Start<Job> & Pick<JobState, 'generation'>;
 
-const NO_DOCKER_ADVICE = 'If the job does not use Docker, remove that service from it.';
-const NEW_PIPELINE_ADVICE =
-  'Then start a new pipeline with that token: a retry keeps the rights with which this one was started.';
 const NO_RUNNER_ADVICE = 'see --no-images and --wait-for-runners';
 
 /** Submits the jobs of a run. Submitting is idempotent. */
@@ -80,8 +77,7 @@ export class JobStarter {
       });
     } catch (error) {
       const spec = failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`);
-      const labels = { ...spec.labels, ...(forbids(error, 'services') && { [LABELS.forbidden]: 'true' }) };
-      await this.#run.submit(common, { ...spec, labels });
+      await this.#run.submit(common, spec);
     }
   }
 
@@ -91,17 +87,24 @@ export class JobStarter {
     placement: Placement = { tags: 'require', level: this.#level },
   ): Promise<void> {
     const access = this.#access;
+    const spec = scriptSpec(start, { ...placement, access });
     try {
-      await this.#run.submit(start, { ...scriptSpec(start, { ...placement, access }), ...this.#extra });
+      await this.#run.submit(start, { ...spec, ...this.#extra });
     } catch (error) {
       if (access !== undefined && forbids(error, 'access')) {
         this.#access = undefined;
         return await this.#startScript(start, placement);
       }
+      const hasTags = start.job.tags.length > 0;
+      if (isInfeasible(error) && hasTags && placement.tags === 'require')
+        return await this.#startScript(start, { ...placement, tags: 'ignore' });
+      const isPrivileged = spec.services?.some(({ privileged }) => privileged) === true;
+      // Many configurations give the service docker:dind to jobs that do not use it.
+      if (isPrivileged && (forbids(error, 'services') || isInfeasible(error) || needsUpgrade(error)))
+        return await this.#startScript(start, { ...placement, tags: 'require', whyUnprivileged: error.message });
       if (needsUpgrade(error) && levelHas(placement.level, 'pipelines'))
         return await this.#startScript(start, { ...placement, level: FEATURES.pipelines - 1 });
-      if (!isInfeasible(error) || start.job.tags.length === 0) throw error;
-      if (placement.tags === 'require') return await this.#startScript(start, { ...placement, tags: 'ignore' });
+      if (!isInfeasible(error) || !hasTags) throw error;
       throw new Rejection(
         'infeasible',
         `with the tags ${start.job.tags.join(', ')}: ${error.message}; ${NO_RUNNER_ADVICE}`,
@@ -189,8 +192,6 @@ function reasonOf(error: unknown, { secrets }: RunRecord): string {
     secrets.some((name) => error.message.includes(name))
   )
     return 'the private variables of the pipeline are no longer stored; start a new pipeline';
-  if (forbids(error, 'services')) return [error.message, NEW_PIPELINE_ADVICE, NO_DOCKER_ADVICE].join('\n');
-  if (isInfeasible(error) && error.problem.field === 'services') return `${error.message}\n${NO_DOCKER_ADVICE}`;
   if (isInfeasible(error)) return `${error.message}; ${NO_RUNNER_ADVICE}`;
   if (error instanceof Rejection || error instanceof InvalidConfig) return error.message;
   if (needsUpgrade(error)) return error.message;

@@ -30,8 +30,6 @@ export const LABELS = {
   job: 'pipeline.job',
   /** Of a job: its generation. Absent: 0. */
   generation: 'pipeline.generation',
-  /** Of a job: the pipeline lacks the right to run it, which no retry changes. */
-  forbidden: 'pipeline.forbidden',
   /** Of a trigger job: the digest of the `PipelineRecord` of its child. */
   child: CHILD_LABEL,
 } as const;

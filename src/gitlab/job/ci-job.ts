@@ -26,6 +26,8 @@ export interface CiJob {
   readonly cacheName: (key: string, cache: Cache) => string;
   readonly image: Image | null;
   readonly services: readonly Service[];
+  /** Why the cluster has refused privileges for its Docker daemons, which then run without. */
+  readonly whyUnprivileged?: string | undefined;
   /** The name under which the cluster finds an image, and the secret with the credentials for it. */
   readonly findImage: (name: string) => { readonly name: string; readonly credentials?: string };
   /** Whether it sees its machine if it has no image. */

@@ -96,11 +96,8 @@ describe('a pipeline', () => {
     const checked = await startHere(['pipeline', 'check', '-C', path], { ...env, QUORATE_TOKEN: created.stdout.trim() })
       .ended;
     expect(checked.stderr).toContain('start a worker as root with --privileged');
-    const refusal = expect.stringContaining('is not allowed with this token');
-    const refused = await pipeline(...args).ended;
-    expect(refused).toMatchObject({ code: 1, stdout: refusal, stderr: refusal });
-    expect(refused.stdout).toMatch(/Then start a new pipeline.*next: start a new pipeline/s);
-    expect(refused.stdout).not.toContain('pipeline retry');
+    const { stderr } = await pipeline(...args, '--dry-run').ended;
+    expect(stderr).toMatch(/docker:dind runs without privileges.*is not allowed with this token/);
   });
 
   it('runs on the working copy with its history, or on a ref', async () => {

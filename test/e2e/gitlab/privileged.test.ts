@@ -35,13 +35,14 @@ describe('a job with the service dind', needs('containers', 'memoryLimits'), () 
   }
 
   it.each([
-    [[], 'failed', 'add --privileged to quorate gitlab connect'],
-    [['--privileged'], 'success', 'ready'],
-  ])('of a GitLab server that is connected with %j ends as %s', async (flags, state, text) => {
+    { name: 'unused', flags: [], script: 'true', state: 'success', text: 'add --privileged to quorate gitlab connect' },
+    { name: 'needed', flags: [], script: 'cd /certs/client', state: 'failed', text: 'had no privileges' },
+    { name: 'allowed', flags: ['--privileged'], script: USE_SERVICE, state: 'success', text: 'ready' },
+  ])('of a GitLab server ends as $state if privileges are $name', async ({ name, flags, script, state, text }) => {
     const gitlab = await GitlabServer.start();
-    const connect = ['gitlab', 'connect', '--name', state, '--url', gitlab.url, '--token', 'glrt-token', ...flags];
+    const connect = ['gitlab', 'connect', '--name', name, '--url', gitlab.url, '--token', 'glrt-token', ...flags];
     expect(await quorate(await cluster().adminToken(), ...connect)).toMatchObject({ code: 0 });
-    const job = gitlab.add([USE_SERVICE], { image: { name: IMAGE }, services });
+    const job = gitlab.add([script], { image: { name: IMAGE }, services });
     await expect.poll(() => job.end, { timeout: 60_000 }).not.toBeNull();
     expect(job.end, job.log.toString()).toMatchObject({ state });
     expect(job.log.toString()).toContain(text);

@@ -115,11 +115,12 @@ it("builds an image over TLS in a team's pipeline, pushes it, and runs the next 
   expect(output).toContain(`it has ${DOWNLOAD_BYTES} bytes`);
 });
 
-it('refuses a team without the right', async () => {
+it('gives no daemon to a team without the right', async () => {
   const { code, output } = await runPipelineOf('guests', []);
   expect(code, output).not.toBe(0);
   expect(output).toContain('--privileged');
-  expect(output).not.toContain('tcp://docker');
+  expect(output).toContain('the service docker had no privileges');
+  expect(output).not.toContain('has overlay');
 });
 
 it("runs a GitLab server's job with BuildKit and without TLS, and shows the output of the daemon after a failure", async () => {

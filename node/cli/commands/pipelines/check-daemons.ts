@@ -1,6 +1,6 @@
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { ApiError, isClientError } from '../../../../src/client/http/client-error.ts';
-import { withPrivilegedDaemons } from '../../../../src/gitlab/job/docker-service.ts';
+import { unprivilegedWarning, withPrivilegedDaemons } from '../../../../src/gitlab/job/docker-service.ts';
 import type { Problem } from '../../../pipelines/config/problem.ts';
 import { isDaemonWarning } from '../../../pipelines/plan/daemon-warnings.ts';
 import { connect } from '../../flags/connect.ts';
@@ -9,7 +9,10 @@ import type { CheckOptions, RunOptions } from './read-settings.ts';
 
 type Options = CheckOptions & Pick<RunOptions, 'queue' | 'constraint'>;
 
-/** Replaces the warnings about Docker daemons by the cluster's reasons to refuse them. Without an answer, they stay. */
+/**
+ * Replaces the warnings about Docker daemons by the cluster's reasons to refuse their privileges. Without an answer,
+ * the warnings stay.
+ */
 export async function checkDaemons(
   context: ActionContext,
   options: Options,
@@ -28,7 +31,7 @@ export async function checkDaemons(
       if (!isClientError(error) && !signal.aborted) throw error;
       const isRefused =
         error instanceof ApiError && (error.code === 'infeasible' || error.problem.field === 'services');
-      remaining.push(isRefused ? { ...warning, message: `the job cannot start: ${error.message}` } : warning);
+      remaining.push(isRefused ? { ...warning, message: unprivilegedWarning(image, error.message) } : warning);
     }
   }
   return remaining;

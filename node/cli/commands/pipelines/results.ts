@@ -15,7 +15,6 @@ import {
 } from '../../../pipelines/results/pipeline-view.ts';
 import { waitsForRoom } from '../../../pipelines/run/pipeline-event.ts';
 import { allJobs, fullName, isPlayable, type JobState } from '../../../pipelines/run/pipeline-state.ts';
-import { LABELS } from '../../../pipelines/run/record.ts';
 import type { StoredRun } from '../../../pipelines/run/stored-run.ts';
 import type { Controller } from '../../../pipelines/start-pipeline.ts';
 import { plain } from '../../terminal/plain-text.ts';
@@ -60,17 +59,15 @@ export async function runResult(
     ]);
     const next = jobs.filter(isPlayable).map((job) => ['pipeline', 'play', fullName(job), id]);
     const isLeftDue = controller === 'command' && jobs.some(({ status }) => status === 'ready');
-    const lacksRight = jobs.some(({ optional, view }) => !optional && view?.spec.labels?.[LABELS.forbidden]);
     if (problem !== null && waitsForRoom(problem)) next.push(['project', 'show', run.group.project]);
     else if (isLeftDue || problem !== null) next.push(['pipeline', 'resume', id]);
-    else if (controller === 'cluster' && state.status === 'failed' && !lacksRight) next.push(['pipeline', 'retry', id]);
+    else if (controller === 'cluster' && state.status === 'failed') next.push(['pipeline', 'retry', id]);
     const status = state.status === 'manual' ? 'waits for a manual job' : state.status;
     return [
       table(['JOB', 'STAGE', 'STATUS', 'TIME', 'ID', 'NOTES'], rows, columns, ['ID', 'STAGE']),
       `\npipeline ${id}: ${problem === null ? status : `cannot advance: ${plain(problem)}`}`,
       ...titleLines,
       ...next.map((words) => `  next: quorate ${plain(formatCommand(words))}`),
-      ...(lacksRight ? ['  next: start a new pipeline with a token that was created with --privileged'] : []),
     ].join('\n');
   };
   return {

@@ -3,6 +3,7 @@ import { errorMessage, Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type GitlabConnection, type GitlabJob, jobFactsName } from '../../../../src/gitlab/connection.ts';
 import { SCRIPT_TIMED_OUT } from '../../../../src/gitlab/job/ci-job.ts';
+import { isPrivileged } from '../../../../src/jobs/isolation.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { WorkContext } from '../../../server/layer-port.ts';
@@ -24,8 +25,8 @@ import {
 import { JobLog, readJobView } from './job-log.ts';
 import type { GitlabTimes } from './times.ts';
 import { Trace } from './trace.ts';
-import { toJobSpec } from './translation/job-spec.ts';
-import { jobHandle, readJob } from './translation/received-job.ts';
+import { type Target, toJobSpec } from './translation/job-spec.ts';
+import { jobHandle, readJob, type ReceivedJob } from './translation/received-job.ts';
 
 /** What is kept of a job once it is submitted. */
 interface JobFacts extends JobHandle {
@@ -123,8 +124,7 @@ export class JobReport {
 
   /** @returns why the cluster cannot run the job, if that is so */
   async #submit(stored: unknown, calls: JobCalls): Promise<JobFacts | GitlabResult> {
-    const { sealer, blobs, folder, replica } = this.#context;
-    const { job: id, connection, id: gitlabId } = this.#job;
+    const { blobs, folder, replica } = this.#context;
     const { ca } = this.#connection;
     const server = { url: this.#connection.url, ...(ca !== undefined && { ca }) };
     const options = {
@@ -145,22 +145,36 @@ export class JobReport {
       if (dependencies !== null) await calls.update({ state: 'running' });
       const reasons = job.features?.failure_reasons ?? [];
       if (calls.isCancelled) return withKnownReason(CANCELLED, reasons);
-      const target = { id, connection: this.#connection, dependencies, level: levelOf(replica.state) };
-      const { spec, secrets, ...plans } = toJobSpec(job, target);
-      const maskPrefixes = job.features?.token_mask_prefixes ?? [];
-      const facts: JobFacts = { id: job.id, token: job.token, ...plans, reasons, maskPrefixes };
-      const { project = 'default' } = spec;
+      const target = { id: this.#job.job, connection: this.#connection, dependencies, level: levelOf(replica.state) };
+      return await this.#submitFor(target, job);
+    } catch (error) {
+      return refused(this.#reasonOf(error));
+    }
+  }
+
+  /** @throws Rejection if the cluster cannot run the job */
+  async #submitFor(target: Target, job: ReceivedJob): Promise<JobFacts> {
+    const { sealer } = this.#context;
+    const { spec, secrets, ...plans } = toJobSpec(job, target);
+    const reasons = job.features?.failure_reasons ?? [];
+    const maskPrefixes = job.features?.token_mask_prefixes ?? [];
+    const facts: JobFacts = { id: job.id, token: job.token, ...plans, reasons, maskPrefixes };
+    const { project = 'default' } = spec;
+    try {
       await this.#propose({
         kind: 'submitGitlabJob',
-        connection,
-        id: gitlabId,
+        connection: this.#job.connection,
+        id: this.#job.id,
         spec,
-        sealed: sealer.seal(jobFactsName(id), JSON.stringify(facts)),
+        sealed: sealer.seal(jobFactsName(target.id), JSON.stringify(facts)),
         secrets: secrets.map(({ name, value }) => ({ name, sealed: sealer.seal({ project, name }, value) })),
       });
       return facts;
     } catch (error) {
-      return refused(this.#reasonOf(error));
+      const isRefused = error instanceof Rejection && ['forbidden', 'infeasible', 'needsUpgrade'].includes(error.code);
+      if (!isRefused || !isPrivileged(spec)) throw error;
+      // Many configurations give the service docker:dind to jobs that do not use it.
+      return await this.#submitFor({ ...target, whyUnprivileged: error.message }, job);
     }
   }
 

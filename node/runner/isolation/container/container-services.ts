@@ -1,5 +1,6 @@
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { quote } from '../../../../src/base/text.ts';
+import { isDockerDaemon } from '../../../../src/content/images/docker-daemon.ts';
 import { aliasesOf } from '../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
@@ -15,7 +16,8 @@ const HOST_NAME_LENGTH = 64;
 export interface Service {
   readonly container: Omit<WantedContainer, 'shared'>;
   readonly hostNames: readonly string[];
-  readonly isPrivileged: boolean;
+  /** `deniedDaemon`: a Docker daemon without privileges. It usually ends at once, which only harms a job that uses it. */
+  readonly kind: 'ordinary' | 'privileged' | 'deniedDaemon';
 }
 
 /** @param images of the services, in the order of the spec */
@@ -31,7 +33,8 @@ export function servicesOf(specs: readonly ServiceSpec[], images: readonly Conta
     const hostname = (hostNames[0] ?? name).slice(0, HOST_NAME_LENGTH);
     const env = { HOSTNAME: hostname, ...spec.env };
     const container = { name, image, hostname, entrypoint, command, env, user: undefined, cwd: null };
-    return [{ container, hostNames: [...new Set([hostname, ...hostNames])], isPrivileged: spec.privileged === true }];
+    const kind = spec.privileged ? 'privileged' : isDockerDaemon(spec.image) ? 'deniedDaemon' : 'ordinary';
+    return [{ container, hostNames: [...new Set([hostname, ...hostNames])], kind }];
   });
 }
 
@@ -69,7 +72,10 @@ export function lastOutputOf(services: readonly Service[], folder: string): stri
     const lines = readLastLines(`${folder}/${name}.log`, count);
     return lines === '' ? '' : `quorate: the service ${hostname} wrote this last output:\n${lines}\n`;
   });
-  return texts.join('');
+  const causes = services
+    .filter(({ kind }) => kind === 'deniedDaemon')
+    .map(({ container }) => `quorate: the service ${container.hostname} had no privileges, which Docker needs\n`);
+  return [...texts, ...causes].join('');
 }
 
 function readLastLines(path: string, count: number): string {
@@ -92,7 +98,8 @@ function readLastLines(path: string, count: number): string {
  * Starts the services, waits until each listens on one of the ports that are given for it, and becomes the job. The
  * services have sessions of their own, so that a signal for the job does not end them before it.
  *
- * Arguments: the folder of their logs, `NAME:PORT|PORT…:HOST` for each service in one text, and the call of the runtime.
+ * Arguments: the folder of their logs, `NAME:PORT|PORT…:KIND:HOST` for each service in one text, and the call of the
+ * runtime.
  */
 const SCRIPT = `
 folder=$1 services=$2
@@ -114,6 +121,7 @@ for service in $services; do
   read -r runtime <"$folder/$name.runtime"
   while [ -n "$ports" ] && ! grep -Eqs ":($ports) [0-9A-F]*:0000 0A " /proc/net/tcp /proc/net/tcp6; do
     if ! kill -0 "$runtime" 2>/dev/null; then
+      case $service in *:deniedDaemon:*) break ;; esac
       echo "the service $host ended before it listened on its port" | tee "$folder/failure" | sed 's/^/quorate: /' >&2
       exit 1
     elif [ $tries -ge ${TRIES} ]; then
@@ -134,12 +142,12 @@ export function startWithServices(
   const job = ['--log', `${folder}/log`, '--log-format', 'json', 'run', '--pid-file', `${folder}/job.pid`];
   job.push('--bundle', bundleFolder({ name: 'job' }), 'job');
   if (services.length === 0) return [...runtime, ...job];
-  const texts = services.map(({ container: { name, image, hostname }, isPrivileged }) => {
+  const texts = services.map(({ container: { name, image, hostname }, kind }) => {
     // A server may open its other ports before it is ready. A Docker daemon opens only one, which depends on TLS.
-    const ports = image.ports.toSorted((a, b) => a - b).slice(0, isPrivileged ? PORTS_MAX : 1);
+    const ports = image.ports.toSorted((a, b) => a - b).slice(0, kind === 'ordinary' ? 1 : PORTS_MAX);
     // As /proc/net/tcp has them.
     const inHex = ports.map((port) => port.toString(16).toUpperCase().padStart(4, '0'));
-    return `${name}:${inHex.join('|')}:${hostname}`;
+    return `${name}:${inHex.join('|')}:${kind}:${hostname}`;
   });
   return ['/bin/sh', '-c', SCRIPT + job.map(quote).join(' '), 'sh', folder, texts.join(' '), ...runtime];
 }

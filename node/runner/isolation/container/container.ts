@@ -205,8 +205,8 @@ function makeStage(
   const ofDaemon = [{ source: layout.work, destination: WORK }, ...network, ...certificates];
   return dependencies.makeStage({
     job: { ...job, gpus, shared: [...job.shared, ...network, ...certificates] },
-    services: services.map(({ container, isPrivileged }) => {
-      const group = isPrivileged ? wanted.delegateGroup?.(container.name) : undefined;
+    services: services.map(({ container, kind }) => {
+      const group = kind === 'privileged' ? wanted.delegateGroup?.(container.name) : undefined;
       return group ? { ...container, shared: ofDaemon, privileged: { group } } : { ...container, shared: network };
     }),
     layout,

@@ -7,10 +7,48 @@ import type { LocalSources } from '../../../../node/pipelines/run/recorded-sourc
 import type { StoredRun } from '../../../../node/pipelines/run/stored-run.ts';
 import type { Problem } from '../../../../src/api/views/views.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
+import { isPrivileged } from '../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 
 const FORBIDDEN = { status: 403, code: 'forbidden', field: 'access' };
 const OLD_CLUSTER = { status: 409, code: 'needsUpgrade' };
+
+/** @param answer returns the problem with which the cluster refuses a spec, or null @returns what starts the job */
+async function prepareJob(
+  job: object,
+  answer: (spec: JobSpec) => object | null,
+  template: Pick<JobSpec, 'access'> = {},
+  event: Record<string, string> = {},
+) {
+  const predefined = Object.entries({ CI_COMMIT_BRANCH: 'main', ...event }).map(([key, value]) => ({ key, value }));
+  const variables = { predefined, project: [], pipeline: [] };
+  const { plan } = await planPipeline({
+    root: { kind: 'file', path: 'ci.yml' },
+    inputs: {},
+    repository: {
+      paths: async () => [],
+      read: async () => Buffer.from(JSON.stringify({ a: { script: 'true', ...job } })),
+    },
+    others: {} as OtherSources,
+    variables,
+    changes: async () => null,
+  });
+  const run = {
+    group: { project: 'default' },
+    record: {
+      settings: { template, images: 'use', defaultImage: null },
+      sources: `sha256:${'0'.repeat(64)}`,
+      secrets: ['PIPELINE_1'],
+    },
+    async submit(_job: unknown, spec: JobSpec) {
+      const refusal = answer(spec);
+      if (refusal !== null) throw new ApiError({ detail: 'no', ...refusal } as Problem, '');
+    },
+  };
+  const starter = new JobStarter(run as unknown as StoredRun, {} as LocalSources);
+  const state = { planned: plan!.jobs[0], path: ['a'] } as unknown as JobState;
+  return () => starter.start({ variables, jobs: [state] } as unknown as PipelineState, state);
+}
 
 /**
  * Starts a job twice.
@@ -23,41 +61,43 @@ async function submissions(
   specs: JobSpec[] = [],
   event: Record<string, string> = {},
 ) {
-  const predefined = Object.entries({ CI_COMMIT_BRANCH: 'main', ...event }).map(([key, value]) => ({ key, value }));
-  const variables = { predefined, project: [], pipeline: [] };
-  const { plan } = await planPipeline({
-    root: { kind: 'file', path: 'ci.yml' },
-    inputs: {},
-    repository: {
-      paths: async () => [],
-      read: async () => Buffer.from('a: { script: "true", variables: { CI_COMMIT_REF_PROTECTED: "true" } }'),
-    },
-    others: {} as OtherSources,
-    variables,
-    changes: async () => null,
-  });
   const sent: string[] = [];
-  const run = {
-    group: { project: 'default' },
-    record: {
-      settings: { template, images: 'use', defaultImage: null },
-      sources: `sha256:${'0'.repeat(64)}`,
-      secrets: ['PIPELINE_1'],
-    },
-    async submit(_job: unknown, spec: JobSpec) {
-      const { access } = spec;
-      specs.push(spec);
-      sent.push(access ?? 'none');
-      if (access !== undefined && refusal !== null) throw new ApiError({ detail: 'no', ...refusal } as Problem, '');
-    },
-  };
-  const starter = new JobStarter(run as unknown as StoredRun, {} as LocalSources);
-  const job = { planned: plan!.jobs[0], path: ['a'] } as unknown as JobState;
-  const pipeline = { variables, jobs: [job] } as unknown as PipelineState;
-  await starter.start(pipeline, job);
-  await starter.start(pipeline, job);
+  function answer(spec: JobSpec): object | null {
+    specs.push(spec);
+    sent.push(spec.access ?? 'none');
+    return spec.access === undefined ? null : refusal;
+  }
+  const start = await prepareJob({ variables: { CI_COMMIT_REF_PROTECTED: 'true' } }, answer, template, event);
+  await start();
+  await start();
   return sent;
 }
+
+describe('a job with the service docker:dind', () => {
+  const INFEASIBLE = { status: 422, code: 'infeasible', field: 'services' };
+
+  async function acceptedSpec(answer: (spec: JobSpec) => object | null): Promise<JobSpec | undefined> {
+    let last: JobSpec | undefined;
+    const job = { image: 'debian', services: ['docker:dind'], tags: ['fast'] };
+    const start = await prepareJob(job, (spec) => answer((last = spec)));
+    await start();
+    return last;
+  }
+
+  it.each([{ ...FORBIDDEN, field: 'services' }, INFEASIBLE, OLD_CLUSTER])(
+    'keeps its tags and runs with a warning if privileges are refused with $code',
+    async (problem) => {
+      const spec = await acceptedSpec((one) => (isPrivileged(one) ? { ...problem, detail: 'the reason' } : null));
+      expect(spec).toMatchObject({ services: [{ image: 'docker:dind' }], constraints: ['fast == yes'] });
+      expect(spec?.stdin).toMatch(/WARNING.*docker:dind runs without privileges.*the reason/);
+    },
+  );
+
+  it('gives up its tags before its privileges', async () => {
+    const spec = await acceptedSpec((one) => (isPrivileged(one) && one.constraints?.length ? INFEASIBLE : null));
+    expect(spec).toMatchObject({ services: [{ privileged: true }], constraints: [] });
+  });
+});
 
 it.each([
   ['PIPELINE_1', 'start a new pipeline'],

@@ -36,6 +36,8 @@ export interface Target {
   readonly dependencies: string | null;
   /** Of the cluster. */
   readonly level: number;
+  /** Why the cluster has refused privileges for its Docker daemons. Absent: it asks for them. */
+  readonly whyUnprivileged?: string;
 }
 
 /** An artifact that a job uploads to GitLab. Its script copies the files to `folder` of its outputs. */
@@ -57,7 +59,8 @@ export interface TranslatedJob {
 }
 
 /** @throws Rejection when the cluster cannot run such a job */
-export function toJobSpec(job: ReceivedJob, { id, connection, dependencies, level }: Target): TranslatedJob {
+export function toJobSpec(job: ReceivedJob, target: Target): TranslatedJob {
+  const { id, connection, dependencies, level, whyUnprivileged } = target;
   const { name, template, ca } = connection;
   const secret = `GITLAB_JOB_${id.replaceAll('-', '_')}`;
   const { sources, password } = sourcesOf(job);
@@ -90,6 +93,7 @@ export function toJobSpec(job: ReceivedJob, { id, connection, dependencies, leve
     // Authors of pipelines can set every variable, but not the id of their project. The server marks protected keys.
     cacheName: (key) => `${name} ${job.job_info?.project_id ?? 0}: ${key} (server)`,
     services: job.services.map((service) => serviceOf(service, values)),
+    whyUnprivileged,
     findImage(written) {
       const image = imageFor(template.project ?? DEFAULT_NAME, written);
       const registry = registryOf(image);

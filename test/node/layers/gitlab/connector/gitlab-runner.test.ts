@@ -415,6 +415,22 @@ it('resends the result until the server has accepted it', async () => {
   expect(await reported(job)).toMatchObject({ state: 'success' });
 });
 
+it.each([
+  [3, 'level 4'],
+  [4, 'add --privileged to quorate gitlab connect'],
+])('runs a job with docker:dind without privileges at level %i, and says why', async (level, reason) => {
+  const gitlab = await GitlabServer.start();
+  const cluster = new Cluster(gitlab);
+  const labels = { [isolationLabel('process')]: 'yes', [isolationLabel('image')]: 'yes' };
+  cluster.replica.system({ kind: 'raiseLevel', level }, register(R1, I1, amounts(), labels));
+  gitlab.add(['true'], { image: { name: 'debian' }, services: [{ name: 'docker:dind' }] });
+  cluster.lead();
+  const { spec } = cluster.replica.state.jobs.get(await cluster.begin()) ?? expect.fail('no job');
+  expect(spec.services).toMatchObject([{ image: 'docker:dind' }]);
+  expect(spec.services?.[0]).not.toHaveProperty('privileged');
+  expect(spec.stdin).toMatch(new RegExp(`WARNING.*docker:dind runs without privileges.*${reason}`));
+});
+
 it('fails a job that the cluster cannot run, with the reason in its log', async () => {
   const gitlab = await GitlabServer.start();
   const cluster = new Cluster(gitlab);

@@ -228,6 +228,17 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     expect(stderr).toContain('no password');
   });
 
+  test('runs although a Docker daemon without privileges has ended, and names that cause if it fails', async () => {
+    const services = [{ image: 'docker:dind', command: ['sh', '-c', 'echo cannot mount; exit 1'] }];
+    const images = { job: imageOf(system), services: [imageOf(system, { ports: [2375, 2376] })] };
+    const [passed, failed] = await Promise.all(
+      [0, 7].map((code) => run({ command: ['sh', '-c', `exit ${code}`], services }, { isolation: 'image', images })),
+    );
+    expect(passed?.end).toMatchObject({ outcome: 'succeeded' });
+    expect(failed?.end).toMatchObject({ outcome: 'failed', exitCode: 7 });
+    expect(failed?.stderr).toMatch(/cannot mount\nquorate: the service docker had no privileges.*\n$/);
+  });
+
   test('shows the last output of its services only if it fails, without secrets or parts of them', async () => {
     const secret = 'a-secret-of-the-job';
     const writing = `perl -e 'print "${secret}" x 5000, "\\nwrong password ${secret}\\n"'; exec "$@"`;
