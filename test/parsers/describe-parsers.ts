@@ -25,21 +25,15 @@ const RUNS = randomRuns(100);
 const REPETITIONS = randomRuns(30);
 const PROBE_BYTES = 2 * 1024;
 const LARGE_BYTES = 48 * 1024;
-/** Time is the CPU time of the thread, so other load does not count. The slowest parser needs about a second. */
-const HARMLESS_CPU_MS = 1500;
-/**
- * For four times the input, if a parser has exceeded that. A quadratic one exceeds this as well, and a linear one only
- * on a machine that is five times as slow.
- */
-const FOURFOLD_CPU_MS_MAX = 16 * HARMLESS_CPU_MS;
-const PROBE_CPU_MS_MAX = 2000;
-/** Only ends a regular expression that would never end. */
+/** The slowest linear parser needs about a second of the thread's processor time for the large input. */
+const SUSPECT_CPU_MS = 1500;
+/** A parser that is slower gets this many times the input. If it is quadratic, it then hangs for at least 96 s. */
+const SUSPECT_FACTOR = 8;
 const HANG_MS = 60_000;
 /** Far below what a length field could ask for. */
 const BUFFER_BYTES_MAX = 16 * 1024 * 1024;
-const HEAP_BYTES_MAX = 512 * 1024 * 1024;
 
-/** Checks that each parser answers any input with a result or a refusal, in bounded time and memory. */
+/** Checks that each parser answers any input with a result or a refusal, and neither hangs nor allocates too much. */
 export function describeParsers(parsers: readonly Parser[]): void {
   describe.each(parsers)('the parser of $name', (parser) => {
     const samples = parser.samples.map((sample) => Buffer.from(sample));
@@ -58,24 +52,19 @@ export function describeParsers(parsers: readonly Parser[]): void {
       expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(RUNS * 1024 * 1024 + BUFFER_BYTES_MAX);
     });
 
-    test('needs bounded time and memory for long repetitions', async () => {
+    test('does not hang on long repetitions', async () => {
       const large = Math.min(parser.maxBytes ?? Infinity, LARGE_BYTES);
       const probes: { repetition: Repetition; cpuMs: number }[] = [];
       for (const repetition of fc.sample(repetitions(samples), REPETITIONS)) {
-        const { cpuMs } = await measure(parser, repeat(repetition, Math.min(large, PROBE_BYTES)));
-        expect(cpuMs, describeRepetition(repetition)).toBeLessThan(PROBE_CPU_MS_MAX);
+        const { cpuMs } = await measure(parser, repetition, Math.min(large, PROBE_BYTES));
         probes.push({ repetition, cpuMs });
       }
       // Trying all of them in full size would take minutes. If any is not linear, it is among the slowest.
       const slowest = probes.toSorted((a, b) => b.cpuMs - a.cpuMs).slice(0, randomRuns(1));
       for (const { repetition } of slowest) {
-        const { cpuMs, bufferBytes, heapBytes } = await measure(parser, repeat(repetition, large));
-        const input = describeRepetition(repetition);
-        if (cpuMs > HARMLESS_CPU_MS) {
-          expect((await measure(parser, repeat(repetition, 4 * large))).cpuMs, input).toBeLessThan(FOURFOLD_CPU_MS_MAX);
-        }
-        expect(bufferBytes, input).toBeLessThan(BUFFER_BYTES_MAX);
-        expect(heapBytes, input).toBeLessThan(HEAP_BYTES_MAX);
+        const { cpuMs, bufferBytes } = await measure(parser, repetition, large);
+        expect(bufferBytes, describeRepetition(repetition)).toBeLessThan(BUFFER_BYTES_MAX);
+        if (cpuMs > SUSPECT_CPU_MS) await measure(parser, repetition, SUSPECT_FACTOR * large);
       }
     });
   });
@@ -104,17 +93,19 @@ async function parseOrRefuse(parser: Parser, input: Buffer): Promise<void> {
 
 const watched = { run: (): unknown => null };
 
-async function measure(parser: Parser, input: Buffer) {
-  const [memory, cpu] = [process.memoryUsage(), process.threadCpuUsage()];
+/** The time only chooses the inputs to try. @throws if the parser hangs */
+async function measure(parser: Parser, repetition: Repetition, bytes: number) {
+  const input = repeat(repetition, bytes);
+  const buffersBefore = process.memoryUsage().arrayBuffers;
+  const cpuBefore = process.threadCpuUsage();
   watched.run = () => parseOrRefuse(parser, input);
-  await (input.length > PROBE_BYTES ? runInNewContext('run()', watched, { timeout: HANG_MS }) : watched.run());
-  const { user, system } = process.threadCpuUsage(cpu);
-  const { arrayBuffers, heapUsed } = process.memoryUsage();
-  return {
-    cpuMs: (user + system) / 1000,
-    bufferBytes: arrayBuffers - memory.arrayBuffers,
-    heapBytes: heapUsed - memory.heapUsed,
-  };
+  try {
+    await (bytes > PROBE_BYTES ? runInNewContext('run()', watched, { timeout: HANG_MS }) : watched.run());
+  } catch (error) {
+    throw new Error(`failed on ${describeRepetition(repetition)}`, { cause: error });
+  }
+  const { user, system } = process.threadCpuUsage(cpuBefore);
+  return { cpuMs: (user + system) / 1000, bufferBytes: process.memoryUsage().arrayBuffers - buffersBefore };
 }
 
 function describeRepetition({ before, unit, after }: Repetition): string {

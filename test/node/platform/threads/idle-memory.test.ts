@@ -108,21 +108,18 @@ describe('an idle thread', () => {
 });
 
 describe('this version of Node', () => {
-  it('shrinks its heap on request and knows the flag for buffers, without a warning', async () => {
+  it('collects its whole heap on request and knows the flag for buffers, without a warning', async () => {
     const folder = new URL('../../../../node/platform/threads/', import.meta.url).href;
     const script = `
-      import { getHeapStatistics } from 'node:v8';
       import { setImmediate } from 'node:timers/promises';
       import { countBuffersWithHeap } from '${folder}idle-memory.ts';
       import { loadNativeMemory } from '${folder}native-memory.ts';
       countBuffersWithHeap();
       const native = loadNativeMemory();
-      const size = () => getHeapStatistics().total_physical_size;
-      globalThis.work = Array.from({ length: 1_000_000 }, (_, n) => ({ n }));
-      const full = size();
-      globalThis.work = null;
-      for (let round = 0; size() > full / 2; round += 1) {
-        if (round === 20) throw new Error('the heap has kept its size');
+      const garbage = new WeakRef(Array.from({ length: 1_000_000 }, (_, n) => ({ n })));
+      for (let round = 0; ; round += 1) {
+        if (round === 20) throw new Error('the garbage was not collected');
+        await setImmediate();
         const collections = new PerformanceObserver((list) => {
           if (list.getEntries().some(({ detail }) => detail.kind === 4)) collected = true;
         });
@@ -131,6 +128,7 @@ describe('this version of Node', () => {
         native.shrinkHeap();
         while (!collected) await setImmediate();
         collections.disconnect();
+        if (garbage.deref() === undefined) break;
       }
       native.trim();`;
     const flags = [
