@@ -11,9 +11,9 @@ import {
 } from '../../node/layers/bazel/protocol/gen/google/devtools/build/v1/publish_build_event_pb.js';
 import type { BuildEventSchema } from '../../node/layers/bazel/protocol/gen/google/devtools/build/v1/build_events_pb.js';
 import { codeOf, GrpcClient } from '../support/grpc-client.ts';
-import { useCluster } from '../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../support/nodes/use-cluster.ts';
 
-const cluster = useCluster({ size: 1 });
+const cluster = useSharedCluster({ size: 1 });
 let grpc: GrpcClient;
 let http: QuorateClient;
 let token = '';

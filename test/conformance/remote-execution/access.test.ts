@@ -4,10 +4,10 @@ import { ActionCache } from '../../../node/layers/bazel/protocol/gen/build/bazel
 import { remoteExecutionServices } from '../../../node/layers/bazel/remote-execution/services.ts';
 import { SCOPES } from '../../../src/access/grants.ts';
 import { codeOf, GrpcClient } from '../../support/grpc-client.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 import { digestOf, upload } from './client.ts';
 
-const cluster = useCluster({ size: 1 });
+const cluster = useSharedCluster({ size: 1 });
 let address: string;
 const clients: GrpcClient[] = [];
 /** What is served, whoever adds to it. */

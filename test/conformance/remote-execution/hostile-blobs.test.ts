@@ -12,11 +12,11 @@ import {
 } from '../../../node/layers/bazel/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import { ByteStream } from '../../../node/layers/bazel/protocol/gen/google/bytestream/bytestream_pb.js';
 import { codeOf, GrpcClient } from '../../support/grpc-client.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 import { bytesOf, type DigestMessage, digestOf, upload } from './client.ts';
 
 const MIB = 1024 * 1024;
-const cluster = useCluster({ size: 1 });
+const cluster = useSharedCluster({ size: 1 });
 let client: GrpcClient;
 
 beforeAll(async () => {

@@ -10,10 +10,10 @@ import {
 import { ByteStream } from '../../../node/layers/bazel/protocol/gen/google/bytestream/bytestream_pb.js';
 import type { Operation } from '../../../node/layers/bazel/protocol/gen/google/longrunning/operations_pb.js';
 import { codeOf, GrpcClient } from '../../support/grpc-client.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 import { sh, uploadAction } from './client.ts';
 
-const cluster = useCluster({ size: 3 });
+const cluster = useSharedCluster({ size: 3 });
 let clients: readonly GrpcClient[] = [];
 
 beforeAll(async () => {

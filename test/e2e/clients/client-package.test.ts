@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { installClient } from '../../support/packages/client-package.ts';
 import { checkTypes, readExamples } from '../../support/page-examples.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../../..');
@@ -19,7 +19,7 @@ const older = (process.env['PATH'] ?? '')
   .find((path) => !path.startsWith(ROOT) && existsSync(path));
 
 const examples = await readExamples(PAGE);
-const cluster = useCluster({ size: 1 });
+const cluster = useSharedCluster({ size: 1 });
 let folder: string;
 
 beforeAll(async () => {

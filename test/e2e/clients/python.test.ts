@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { PYTHON } from '../../support/needs/tools-folder.ts';
 
@@ -11,7 +11,7 @@ const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../../..');
 const PACKAGE = join(ROOT, 'clients/python');
 
-const cluster = useCluster({ size: 1 });
+const cluster = useSharedCluster({ size: 1 });
 
 it('the installed Python client passes its tests with a cluster', needs('pytest', 'pythonTools'), async () => {
   const cwd = cluster().folder;

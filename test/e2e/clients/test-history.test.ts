@@ -5,9 +5,9 @@ import { startHere } from '../../support/command-line/command-here.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { shellSuite, UNTIL_GO } from '../../support/workloads/shell-suite.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 
-const cluster = useCluster({ size: 1 });
+const cluster = useSharedCluster({ size: 1 });
 
 it('keeps each of many concurrent imports once, in its project', async () => {
   const { http } = await cluster().node(0).requireFile();

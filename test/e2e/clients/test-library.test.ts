@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { bundleTestLibrary, CLIENT_FILES } from '../../../scripts/packages/libraries.ts';
 import { checkTypes, readExamples } from '../../support/page-examples.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 import { packClient } from '../../support/packages/client-package.ts';
 
 const run = promisify(execFile);
@@ -13,7 +13,7 @@ const ROOT = join(import.meta.dirname, '../../..');
 const PAGE = join(ROOT, 'docs/reference/test-library.md');
 
 const examples = (await readExamples(PAGE)).map((example, at) => ({ ...example, file: `example-${at}.mts` }));
-const cluster = useCluster({ size: 1 });
+const cluster = useSharedCluster({ size: 1 });
 let folder: string;
 
 beforeAll(async () => {

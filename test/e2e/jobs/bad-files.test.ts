@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { digestOf } from '../../support/digest-of.ts';
 import { type Digest, formatName } from '../../../src/content/cas/digest.ts';
 import { type Directory, EMPTY_DIRECTORY, encodeDirectory } from '../../../src/content/cas/directory.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 
-const cluster = useCluster({ size: 1 });
+const cluster = useSharedCluster({ size: 1 });
 const content = Buffer.from('content');
 
 async function put(bytes: Uint8Array<ArrayBuffer>): Promise<Digest> {

@@ -5,13 +5,13 @@ import type { BatchLine, GroupView, Problem } from '../../../src/api/views/views
 import { LIMITS } from '../../../src/base/limits.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
 import { expectStatus, type NodeApi } from '../../support/nodes/node-api.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 
 const NOBODY = '018f0000-0000-7000-8000-000000000000';
 /** Waits for a date that does not come. */
 const IDLE = { command: ['true'], notBefore: '2099-01-01T00:00:00Z' };
 
-const cluster = useCluster({ size: 1 });
+const cluster = useSharedCluster({ size: 1 });
 
 function api(): NodeApi {
   return cluster().node(0).api;

@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import type { BatchLine, Problem } from '../../../src/api/views/views.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { parseLines } from '../../support/http-client.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 
 const GOOD = { command: ['true'] };
 
 describe('bad input over HTTP', () => {
-  const cluster = useCluster({ size: 1 });
+  const cluster = useSharedCluster({ size: 1 });
 
   async function refusal(spec: unknown): Promise<Problem> {
     const answer = await cluster().node(0).api.http.post('/v1/jobs', spec);

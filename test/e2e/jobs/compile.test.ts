@@ -6,11 +6,11 @@ import { QuorateClient } from '../../../src/client/client.ts';
 import { jobsOf } from '../../support/workloads/c-program.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 import { needs } from '../../support/needs/needs.ts';
 
 const PARTS = ['one', 'two', 'three', 'four', 'five'];
-const cluster = useCluster({ size: 3 });
+const cluster = useSharedCluster({ size: 3 });
 
 /** `main` prints what the other files return; all include a header that includes another. */
 async function writeProgram(folder: string): Promise<readonly string[]> {

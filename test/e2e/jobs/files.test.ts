@@ -8,9 +8,9 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
 import { expectStatus, type NodeApi } from '../../support/nodes/node-api.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 
-const cluster = useCluster({ size: 3 });
+const cluster = useSharedCluster({ size: 3 });
 const CPU = { resources: { cpu: 0.1 } };
 
 function at(position: number): NodeApi {

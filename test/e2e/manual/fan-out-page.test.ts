@@ -4,13 +4,13 @@ import { describe, expect, it } from 'vitest';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { fencedBlocks } from '../../support/shell-blocks.ts';
-import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 import { needs } from '../../support/needs/needs.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const PATH = `${dirname(QUORATE)}:${process.env['PATH'] ?? ''}`;
 
-const cluster = useCluster({ size: 1 });
+const cluster = useSharedCluster({ size: 1 });
 
 /** The script below a heading of the page. */
 async function example(heading: string): Promise<string> {
