@@ -50,7 +50,7 @@ system:
   stage: test
   parallel:
     matrix:
-      - STEP: [clusters, slow, seeds]
+      - STEP: [clusters, computing, slow, seeds]
   script: [scripts/test install, scripts/test "$STEP"]
   rules:
     - if: $CI_COMMIT_TAG || $CI_PIPELINE_SOURCE == "schedule"

@@ -1,9 +1,9 @@
 import { availableParallelism } from 'node:os';
-import { delimiter, join, matchesGlob } from 'node:path';
+import { delimiter, join, matchesGlob, relative } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { basicPath } from './test/run/basic-path.ts';
-import { findTiers } from './test/run/tiers.ts';
+import { findTiers, sharesCluster, type Tier, TIERS } from './test/run/tiers.ts';
 import { TOOLS_PATH } from './test/support/needs/tools-folder.ts';
 
 type Settings = NonNullable<TestProjectInlineConfiguration['test']>;
@@ -57,8 +57,9 @@ function isSpawning(file: string): boolean {
   return matchesGlob(file, `test/{${folders}}/**`);
 }
 
-function projectsOf(tier: 'core' | 'system'): Settings[] {
-  const [files, env] = [tiers[tier], ENV[tier]];
+function projectsOf(tier: Tier): Settings[] {
+  const files = tiers[tier];
+  const env = tier === 'core' ? ENV.core : ENV.system;
   // Fewer garbage collections save a tenth of the time or more.
   const execArgv = [...FEW_COLLECTIONS, '--min-semi-space-size=64', '--initial-old-space-size=1024'];
   return [
@@ -69,8 +70,7 @@ function projectsOf(tier: 'core' | 'system'): Settings[] {
 }
 
 const projects: Settings[] = [
-  ...projectsOf('core'),
-  ...projectsOf('system'),
+  ...TIERS.flatMap(projectsOf),
   // These files run a second time, with workers and members that have no runner.
   {
     ...clusters,
@@ -78,7 +78,6 @@ const projects: Settings[] = [
     env: { ...ENV.system, TEST_RUNNERS: 'workers' },
     include: ['test/e2e/jobs/{files,devices}.test.ts'],
   },
-  { ...clusters, name: 'extra', env: ENV.system, include: [...tiers.extra] },
 ];
 
 /** Only `scripts/test-engine` provides the engine, and the namespaces that these tests must stay in. */
@@ -101,12 +100,18 @@ function selectProjects(): Settings[] {
   return process.env['TEST_MACHINE'] ? [machines] : projects;
 }
 
-/** Without earlier times, vitest starts with the largest files. These are small but take long, and would end last. */
+/**
+ * Without earlier times, vitest starts with the largest files. Some are small but take long, and would end last. Those
+ * that share a cluster come last, so that it does not run beside others.
+ */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const isLong = ({ moduleId }: TestSpecification) =>
-      Number(/\/e2e\/(console|faults|pools|releases)\//.test(moduleId));
-    return (await super.sort(files)).toSorted((a, b) => isLong(b) - isLong(a));
+    const rankOf = ({ moduleId }: TestSpecification): number => {
+      if (sharesCluster(relative(import.meta.dirname, moduleId))) return 2;
+      return /\/(e2e|extra)\/(bazel|console|faults|manual|pools|releases)\//.test(moduleId) ? 0 : 1;
+    };
+    const ranks = new Map(files.map((file) => [file, rankOf(file)]));
+    return (await super.sort(files)).toSorted((a, b) => (ranks.get(a) ?? 0) - (ranks.get(b) ?? 0));
   }
 }
 

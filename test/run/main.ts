@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { installPrograms } from './install-programs.ts';
 import { type Step, vitest } from './run-step.ts';
 import { runSteps } from './run-steps.ts';
-import { filesWithRandomInputs } from './tiers.ts';
+import { filesWithRandomInputs, findTiers } from './tiers.ts';
 
 const LOG_FOLDER = 'node_modules/.cache/test-logs';
 
@@ -13,36 +13,48 @@ const simulate = (flags: string) => `node --min-semi-space-size=64 test/sim/main
 /** For steps that only compute, so that the tests come first. With 19, they would starve beside other busy programs. */
 const atLowPriority = (command: string) => `nice -n 4 ${command}`;
 
+/** In all tiers, simulators follow the clusters in their lane. Beside them, they would make nodes miss heartbeats. */
 const CORE: readonly Step[] = [
   { name: 'e2e', lane: 'tests', command: vitest('core:clusters') },
   { name: 'unit', lane: 'tests', command: vitest('core:computing', 'core:spawning') },
+  { name: 'sim', lane: 'tests', command: simulate('--fixed 20 --minutes 0') },
+  { name: 'content', lane: 'tests', command: simulate('--content --fixed 40 --minutes 0') },
+  { name: 'pools', lane: 'tests', command: simulate('--pools --fixed 13 --minutes 0') },
   { name: 'format', lane: 'sources', command: atLowPriority('oxfmt --check') },
   // One thread each: every further one checks the shared types again.
   { name: 'types', lane: 'sources', command: atLowPriority(`sh -c 'tsc --checkers 1 && tsc -p console --checkers 1'`) },
   { name: 'unused', lane: 'sources', command: atLowPriority('knip') },
-  { name: 'sim', lane: 'sources', command: atLowPriority(simulate('--fixed 20 --minutes 0')) },
-  {
-    name: 'content',
-    lane: 'sources',
-    command: atLowPriority('node test/sim/main.ts --content --fixed 40 --minutes 0'),
-  },
-  { name: 'pools', lane: 'sources', command: atLowPriority('node test/sim/main.ts --pools --fixed 13 --minutes 0') },
-  { name: 'lint', lane: 'lint', command: `GOMAXPROCS=1 ${atLowPriority('oxlint --type-aware --deny-warnings')}` },
+  { name: 'lint', lane: 'sources', command: `GOMAXPROCS=1 ${atLowPriority('oxlint --type-aware --deny-warnings')}` },
 ];
 
 const SYSTEM: readonly Step[] = [
-  { name: 'clusters', lane: 'clusters', command: vitest('system:clusters', 'system:workers') },
+  { name: 'clusters', lane: 'tests', command: vitest('system:clusters', 'system:workers') },
+  { name: 'computing', lane: 'tests', command: vitest('system:computing') },
+  { name: 'seeds', lane: 'tests', command: simulate('--fixed 21-60 --minutes 0') },
   // The clusters leave about a third of the processors idle.
-  { name: 'slow', lane: 'slow', command: `${vitest('system:computing', 'system:spawning')} --maxWorkers 50%` },
-  { name: 'seeds', lane: 'seeds', command: atLowPriority(simulate('--fixed 400 --minutes 0')) },
+  { name: 'slow', lane: 'slow', command: `${vitest('system:spawning')} --maxWorkers 50%` },
 ];
 
-const EXTRA: readonly Step[] = [{ name: 'extra', lane: 'tests', command: vitest('extra') }];
+/** @param paths the folders or files to run. Empty: all. The further seeds belong to `test/sim` */
+function extraSteps(paths: readonly string[]): readonly Step[] {
+  const isChosen = (file: string): boolean => paths.length === 0 || paths.some((path) => file.startsWith(path));
+  const { unit, clusters } = findTiers().extra;
+  const stepFor = (name: string, files: readonly string[], ...projects: string[]): readonly Step[] => {
+    const chosen = files.filter(isChosen);
+    return chosen.length === 0 ? [] : [{ name, lane: 'tests', command: [vitest(...projects), ...chosen].join(' ') }];
+  };
+  const seeds = { name: 'more-seeds', lane: 'tests', command: simulate('--fixed 61-400 --minutes 0') };
+  return [
+    ...stepFor('more-clusters', clusters, 'extra:clusters'),
+    ...stepFor('more-unit', unit, 'extra:computing', 'extra:spawning'),
+    ...(isChosen('test/sim/') ? [seeds] : []),
+  ];
+}
 
 const USAGE = `scripts/test           the core tests, which need only Node, npm and git
 scripts/test system    the tests that need other programs, root or much time
 scripts/test install   install the programs for these (needs Debian, root and micromamba)
-scripts/test extra     the tests that need what CI does not have
+scripts/test extra [test/PATH…]   the tests that CI leaves out: all, or those of some folders
 scripts/test search    the tests with random inputs, with a new seed; TEST_SEED=N repeats a search
 scripts/test STEP…     some steps: ${[...CORE, ...SYSTEM].map(({ name }) => name).join(' ')}
 scripts/test test/PATH [FLAG…]    some files or folders, with the output and the flags of vitest`;
@@ -66,7 +78,14 @@ function searchSteps(): readonly Step[] {
 function stepsNamed(name: string): readonly Step[] {
   if (name === 'system') return SYSTEM;
   if (name === 'search') return searchSteps();
-  return [...CORE, ...SYSTEM, ...EXTRA].filter((step) => step.name === name);
+  return [...CORE, ...SYSTEM, ...extraSteps([])].filter((step) => step.name === name);
+}
+
+/** @returns one list for each choice, which is empty if the choice names nothing */
+function chooseSteps(args: readonly string[]): readonly (readonly Step[])[] {
+  const [first, ...rest] = args;
+  if (first === undefined) return [CORE];
+  return first === 'extra' ? [extraSteps(rest)] : args.map(stepsNamed);
 }
 
 /** @returns the exit code */
@@ -74,9 +93,9 @@ async function main(args: readonly string[]): Promise<number> {
   const [first] = args;
   if (first?.includes('/')) return spawnSync('vitest', ['run', ...args], { stdio: 'inherit' }).status ?? 1;
   if (first === 'install' && args.length === 1) return installPrograms() ? 0 : 1;
-  const chosen = first === undefined ? [CORE] : args.map(stepsNamed);
+  const chosen = chooseSteps(args);
   if (chosen.some((steps) => steps.length === 0)) {
-    console.log(first === '--help' ? USAGE : `Unknown step in: ${args.join(' ')}\n\n${USAGE}`);
+    console.log(first === '--help' ? USAGE : `Nothing to run for: ${args.join(' ')}\n\n${USAGE}`);
     return first === '--help' ? 0 : 2;
   }
   const skips = process.env['CI'] ? 'fail' : 'allowed';

@@ -8,6 +8,8 @@ import { type Step, StepRun } from './run-step.ts';
 const PROGRESS_MS = { terminal: 1_000, log: 60_000 };
 /** Some CI systems keep only the end of the log, so the summary repeats the first failures in full. */
 const REPEATED_FAILURES = 3;
+const SLOWEST_FILES = 10;
+const NAME_WIDTH = 14;
 
 export interface RunOptions {
   /** Gets the output of each step, and the time of each test file. */
@@ -44,9 +46,10 @@ export async function runSteps(
   clearInterval(timer);
 
   for (const { step, files } of runs.filter(({ files }) => files.length > 0)) {
-    const lines = files.toSorted((a, b) => b.ms - a.ms).map(({ file, ms }) => `${(ms / 1000).toFixed(1)} s\t${file}\n`);
-    writeFileSync(join(logFolder, `${step.name}.times`), lines.join(''));
+    writeFileSync(join(logFolder, `${step.name}.times`), `${timesOf(files).join('\n')}\n`);
   }
+  const slowest = timesOf(runs.flatMap(({ files }) => files)).slice(0, SLOWEST_FILES);
+  if (slowest.length > 0) print(['', `The slowest files; all times are in ${logFolder}/*.times:`, ...slowest]);
   const failures = runs.flatMap(({ step, failures }) => failures.map((failure) => ({ step, failure })));
   const skipped = runs.flatMap((run) => run.skips);
   const passed = runs.reduce((sum, run) => sum + run.passed, 0);
@@ -58,7 +61,7 @@ export async function runSteps(
     ...describeSkips(skipped, skips),
     '',
     ...runs.map(resultOf),
-    `${'all'.padEnd(10)}${clock(performance.now() - began)}`,
+    `${'all'.padEnd(NAME_WIDTH)}${clock(performance.now() - began)}`,
     `${passed} passed, ${failed} failed${skipped.length > 0 && skips === 'allowed' ? `, ${skipped.length} skipped` : ''}`,
   ]);
   return failed === 0 && passed + skipped.length > 0;
@@ -69,6 +72,13 @@ function clock(ms: number): string {
   return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`.padStart(5);
 }
 
+/** The slowest file comes first. */
+function timesOf(files: StepRun['files']): string[] {
+  return files
+    .toSorted((a, b) => b.ms - a.ms)
+    .map(({ file, ms }) => `${(ms / 1000).toFixed(1).padStart(7)} s  ${file}`);
+}
+
 function progressOf({ step, state, files, expectedFiles }: StepRun): string[] {
   if (state !== 'running') return [];
   return [expectedFiles === null ? step.name : `${step.name} ${files.length}/${expectedFiles} files`];
@@ -77,7 +87,7 @@ function progressOf({ step, state, files, expectedFiles }: StepRun): string[] {
 function resultOf({ step, ms, passed, failures, skips }: StepRun): string {
   const others = Object.entries({ failed: failures.length, skipped: skips.length }).filter(([, count]) => count > 0);
   const counts = others.map(([word, count]) => `  ${count} ${word}`).join('');
-  return `${step.name.padEnd(10)}${clock(ms)}  ${String(passed).padStart(5)} passed${counts}`;
+  return `${step.name.padEnd(NAME_WIDTH)}${clock(ms)}  ${String(passed).padStart(5)} passed${counts}`;
 }
 
 /** The tests of a file may depend on each other, so the command repeats the whole file. */

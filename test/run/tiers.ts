@@ -29,14 +29,43 @@ const SLOW_UNIT = [
   'test/node/worker/{files/install-command-line,logs/log-reader,remote/files}.test.ts',
   'test/parsers/{gitlab-formats,test-reports}.test.ts',
   'test/sim/{find-mistakes,simulation,scheduling/scheduling}.test.ts',
-  'test/src/{scheduling/place,scheduling/preemption,state/access/token-rights}.test.ts',
+  'test/src/{scheduling/place,scheduling/preemption,state/access/token-rights,state/jobs/key-memory}.test.ts',
 ];
 
-export interface Tiers {
-  readonly core: { readonly unit: readonly string[]; readonly clusters: readonly string[] };
-  readonly system: { readonly unit: readonly string[]; readonly clusters: readonly string[] };
-  /** CI does not have what they need. `scripts/test extra`, `scripts/test-engine` and `scripts/test-machine` run them. */
-  readonly extra: readonly string[];
+/** CI has no time for these. For each of them, `core` or `system` has a real path through the same part. */
+const EXTRA = [
+  // These need what CI lacks, or concern older releases.
+  'test/extra/**',
+  // These repeat a scenario with further faults.
+  'test/e2e/faults/{clock,disks,five-nodes,partitions,processes}.test.ts',
+  'test/e2e/bazel/build-events.test.ts',
+  'test/e2e/clients/{client-map,pipeline-driver,top}.test.ts',
+  'test/e2e/cluster/{backup-schedule,damaged-log,drained-worker,fleet,member-away,membership}.test.ts',
+  'test/e2e/cluster/{node-restart,recover,rotate-key,start-refusals}.test.ts',
+  'test/e2e/jobs/{events,fan-out,outlives,schedules}.test.ts',
+  // These are further variants of a part.
+  'test/differential/*/!(main).test.ts',
+  'test/e2e/clients/{android-in-ci-jobs,client-browser,tests-in-ci-jobs}.test.ts',
+  'test/e2e/console/names.test.ts',
+  'test/e2e/gitlab/privileged.test.ts',
+  'test/e2e/installation/{dev,image-addresses,image-without-root,kubernetes}.test.ts',
+  'test/e2e/jobs/{behind-others,compile,job-surroundings,preemption}.test.ts',
+  'test/e2e/pools/{guides,local-sandboxes,slurm}.test.ts',
+  // These check that other tests find planted mistakes.
+  'test/**/{find-mistakes,mutant,mutants}.test.ts',
+];
+
+/** `scripts/test` runs the first tier, CI also the second, and developers the third for the parts that they change. */
+export const TIERS = ['core', 'system', 'extra'] as const;
+export type Tier = (typeof TIERS)[number];
+
+interface TierFiles {
+  readonly unit: readonly string[];
+  readonly clusters: readonly string[];
+}
+
+export interface Tiers extends Readonly<Record<Tier, TierFiles>> {
+  /** `scripts/test-engine` and `scripts/test-machine` provide what these need. */
   readonly engines: readonly string[];
   readonly machines: readonly string[];
 }
@@ -49,20 +78,34 @@ function contains(file: string, pattern: RegExp): boolean {
   return pattern.test(readFileSync(join(ROOT, file), 'utf8'));
 }
 
-/** The test files by tier. A file that calls `needs` is never part of the core. */
+function isAmong(file: string, patterns: readonly string[]): boolean {
+  return patterns.some((pattern) => matchesGlob(file, pattern));
+}
+
+/** A file that calls `needs` is never part of the core. */
+function byTier(files: readonly string[], isQuick: (file: string) => boolean): Partial<Record<Tier, string[]>> {
+  return Object.groupBy(files, (file) => {
+    if (isAmong(file, EXTRA)) return 'extra';
+    return isQuick(file) && !contains(file, /\/needs\/needs\.ts'/) ? 'core' : 'system';
+  });
+}
+
 export function findTiers(): Tiers {
-  const isAmong = (file: string, patterns: readonly string[]) => patterns.some((one) => matchesGlob(file, one));
-  const split = (files: readonly string[], isQuick: (file: string) => boolean) =>
-    Object.groupBy(files, (file) => (isQuick(file) && !contains(file, /\/needs\/needs\.ts'/) ? 'core' : 'system'));
-  const unit = split(testsIn(UNIT), (file) => !isAmong(file, SLOW_UNIT));
-  const clusters = split(testsIn('{conformance,e2e}'), (file) => isAmong(file, CORE_CLUSTERS));
+  const unit = byTier(testsIn(UNIT), (file) => !isAmong(file, SLOW_UNIT));
+  const clusters = byTier(testsIn('{conformance,e2e,extra}'), (file) => isAmong(file, CORE_CLUSTERS));
+  const filesOf = (tier: Tier): TierFiles => ({ unit: unit[tier] ?? [], clusters: clusters[tier] ?? [] });
   return {
-    core: { unit: unit.core ?? [], clusters: clusters.core ?? [] },
-    system: { unit: unit.system ?? [], clusters: clusters.system ?? [] },
-    extra: testsIn('extra'),
+    core: filesOf('core'),
+    system: filesOf('system'),
+    extra: filesOf('extra'),
     engines: testsIn('engines'),
     machines: testsIn('machines'),
   };
+}
+
+/** Whether the file uses a cluster that stays for the later files of its process. */
+export function sharesCluster(file: string): boolean {
+  return contains(file, /\buseSharedCluster\(/);
 }
 
 export function filesWithRandomInputs(): readonly string[] {

@@ -9,7 +9,7 @@ import { search, type SearchOptions } from './search.ts';
 import { Totals, type TotalsData } from './totals.ts';
 
 const USAGE = `scripts/sim --seed S [--trace]      replays one seed
-scripts/sim --minutes N [--fixed F] searches new seeds, after the seeds 1 to F
+scripts/sim --minutes N [--fixed F] searches new seeds, after the seeds 1 to F, or a range such as 21-60
             [--from S] [--workers 2] [--first]
 scripts/sim --mutants [--only TEXT] shows that known mistakes are found
 scripts/sim --content …             the same for the simulation of content
@@ -85,11 +85,17 @@ async function searchInWorkers(workers: number, args: readonly string[]): Promis
   );
 }
 
+/** @param range `LAST` or `FIRST-LAST` */
+function fixedSeeds(range: string): readonly number[] {
+  const [last = 0, first = 1] = range.split('-').map(Number).toReversed();
+  return Array.from({ length: last - first + 1 }, (_, at) => first + at);
+}
+
 async function searchFor(minutes: number): Promise<void> {
   const from = Number(values.from ?? anySeed());
   const workers = Number(values.workers);
   const worker = Number(values.worker ?? 0);
-  const all = Array.from({ length: Number(values.fixed) }, (_, i) => i + 1);
+  const all = fixedSeeds(values.fixed);
   const options: SearchOptions = {
     simulate,
     fixed: all.filter((seed) => seed % workers === worker),
@@ -102,7 +108,7 @@ async function searchFor(minutes: number): Promise<void> {
     process.send?.(await searchAlone(options));
     return;
   }
-  if (all.length > 0) console.log(`fixed seeds 1 to ${all.length}`);
+  if (all.length > 0) console.log(`fixed seeds ${all[0]} to ${all.at(-1)}`);
   if (minutes > 0) console.log(`seeds from ${from} for ${minutes} min with ${workers} worker(s)`);
   const began = performance.now();
   const args = [...subject, '--minutes', String(minutes), '--fixed', values.fixed, '--from', String(from)];

@@ -54,6 +54,14 @@ describe('scripts/test', () => {
     expect(output.split('\n').length).toBeLessThan(200);
   });
 
+  it('prints the slowest files, and keeps the times of all', async () => {
+    const files = Object.fromEntries(Array.from({ length: 11 }, (_, n) => [`${n}.test.js`, `it('passes', () => {})`]));
+    const { output, path } = await run({ tests: `${TESTS.tests} --no-isolate` }, files);
+    const time = /^ +\d+\.\d s {2}\d+\.test\.js$/gm;
+    expect(output.match(time)).toHaveLength(10);
+    expect(readFileSync(join(path, 'tests.times'), 'utf8').match(time)).toHaveLength(11);
+  });
+
   it('fails if a test process dies, or a step has no test', async () => {
     const dying = {
       'a.test.js': `it('dies', () => process.kill(process.pid, 'SIGKILL'))`,
@@ -88,7 +96,7 @@ describe('scripts/test', () => {
 describe('the tiers', () => {
   it('have every test file exactly once', () => {
     const { core, system, extra, engines, machines } = findTiers();
-    const assigned = [core.unit, core.clusters, system.unit, system.clusters, extra, engines, machines].flat();
+    const assigned = [...[core, system, extra].flatMap(({ unit, clusters }) => [unit, clusters]), engines, machines].flat();
     const all = globSync('**/*.{test,spec}.{ts,tsx}', { cwd: ROOT, exclude: ['**/node_modules', 'dist'] });
     expect(assigned.toSorted()).toEqual(all.toSorted());
   });
