@@ -1,9 +1,5 @@
 import assert from 'node:assert';
-import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
-import type { Detect, Step, StepResult } from '../../../../node/test-runs/frameworks/common/framework.ts';
-import { scriptOf } from '../../../../node/test-runs/workers/run-step.ts';
-import { quote } from '../../../../src/base/text.ts';
+import type { Detect, StepResult } from '../../../../node/test-runs/frameworks/common/framework.ts';
 import type { BatchResults } from '../../../../src/testing/test.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 
@@ -22,27 +18,6 @@ export async function frameworkFor(detect: Detect, command: string, folder?: str
 /** The result of a step that has left these files. */
 export async function recorded(exitCode: number | null, files: Files): Promise<StepResult> {
   return { exitCode, output: 'the output', folder: (await projectFolder(files)).path, root: '/project' };
-}
-
-/** Compiles and lists a suite with the real tool. */
-export async function openSuite(detect: Detect, command: string, root: string) {
-  const framework = await frameworkFor(detect, command, root);
-  const build = quote((await projectFolder({})).path);
-  const execute = async (step: Step): Promise<StepResult> => {
-    const { path } = await projectFolder({});
-    const input = scriptOf(step, { project: quote(root), build, in: quote(join(path, 'in')), out: quote(path) });
-    const { status, stdout } = spawnSync('sh', ['-s'], { input, encoding: 'utf8' });
-    return { exitCode: status, output: stdout, folder: path, root };
-  };
-  const built = await execute(framework.build ?? { script: '' });
-  assert.equal(built.exitCode, 0, built.output);
-  const tests = await framework.readList(await execute(framework.list));
-  const run = async (ids: RegExp) => {
-    const batch = tests.filter(({ id }) => ids.test(id));
-    const result = await execute(framework.run(batch));
-    return { ...result, ...(await framework.readResults(batch, result)) };
-  };
-  return { ids: tests.map(({ id }) => id), run };
 }
 
 export function casesOf({ results }: BatchResults): readonly string[] {

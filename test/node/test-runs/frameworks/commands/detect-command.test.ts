@@ -127,23 +127,6 @@ describe('workspaces', () => {
     expect(await planOf(command, files)).toBe(plan);
   });
 
-  test('begins ids with the folder, and with the command if it has several', async () => {
-    const project = {
-      'package.json': files['package.json'],
-      'packages/a/package.json': manifest({ test: 'node --test t.js' }),
-      'packages/a/t.js': '',
-      'packages/b/package.json': manifest({ test: 'ava x && ava y' }),
-      'packages/c/package.json': manifest({ test: 'sh t' }),
-    };
-    const tests = await (await suiteOf(project, ['npm', 'test', '--workspaces'])).list();
-    expect(tests.map(({ id }) => id)).toEqual([
-      '[packages/a] t.js',
-      '[packages/b: ava x] ava x',
-      '[packages/b: ava y] ava y',
-      '[packages/c] npm run test',
-    ]);
-  });
-
   test.each([
     ['npm run other --workspaces', /no script other/],
     ['pnpm --filter app... test', /filter app... is not understood/],

@@ -1,0 +1,23 @@
+import { describe } from 'vitest';
+import { succeeds } from '../../node/test-runs/frameworks/suite-of.ts';
+import { needs } from '../../support/needs/needs.ts';
+import { compareWithFramework } from '../compare-with-framework.ts';
+import { IS_BUILT, nodeTests, onlyPrinted, PRINTED } from './printed-cases.ts';
+import { compareWorkspace } from './workspace.ts';
+
+compareWorkspace(['npm', 'test', '--workspaces']);
+
+describe('make', needs('make'), () => {
+  compareWithFramework('a check that fails after the tests', {
+    files: {
+      Makefile: 'export MODE := a\n.PHONY: test\ntest: built.txt\n\tnode --test\n\t./eslint\nbuilt.txt:\n\tmkdir $@\n',
+      eslint: '#!/bin/sh\nexit 1',
+      'a.test.js': nodeTests({ built: IS_BUILT('built.txt'), variable: `env.MODE === 'a'` }),
+    },
+    install: (folder) => void succeeds(`chmod +x '${folder}/eslint'`),
+    command: ['make', 'test'],
+    ends: 'failed',
+    reference: PRINTED,
+    nameOf: onlyPrinted,
+  });
+});

@@ -1,0 +1,28 @@
+import { describe, expect, test } from 'vitest';
+import { suiteOf } from '../../node/test-runs/frameworks/suite-of.ts';
+import { needs } from '../../support/needs/needs.ts';
+import { compareWithFramework } from '../compare-with-framework.ts';
+import { PRINTED } from './printed-cases.ts';
+
+describe('JavaScript behind make', needs('make'), () => {
+  compareWithFramework('a target that passes, with the name of its framework', {
+    files: {
+      Makefile: 'test:\n\tvitest run --globals\n',
+      'a.test.js': `test('good', () => console.log('CASE good passed'))`,
+    },
+    command: ['make', 'test'],
+    flags: ['--framework', 'vitest'],
+    ends: 'passed',
+    reference: PRINTED,
+  });
+
+  test('takes the exit code of make in a script as that of a failed test', async () => {
+    const files = {
+      Makefile: 'test:\n\tvitest run --globals\n',
+      run: 'make test',
+      'a.test.js': `test('planted', () => { throw new Error('no'); })`,
+    };
+    const { summary, error, output } = await (await suiteOf(files, ['sh', 'run'], { name: 'vitest' })).run();
+    expect([summary, error], output).toEqual([['failed a.test.js#planted'], undefined]);
+  });
+});

@@ -1,0 +1,66 @@
+import { describe, expect, test } from 'vitest';
+import { suiteOf } from '../../node/test-runs/frameworks/suite-of.ts';
+import { needs } from '../../support/needs/needs.ts';
+import { compareWithFramework } from '../compare-with-framework.ts';
+import { matches } from './printed-cases.ts';
+
+describe('tox', needs('tox'), () => {
+  const files = {
+    'tox.ini': `[tox]
+env_list = report, write, absent, planted
+no_package = true
+skip_missing_interpreters = true
+[testenv]
+set_env = VIRTUALENV_NO_SEED = 1
+commands = python -c "open('data', 'w')"
+[testenv:report]
+depends = write
+commands = python -c "open('data')"
+[testenv:absent]
+base_python = python2.3
+[testenv:planted]
+commands = python -c "exit(3)"
+`,
+  };
+  const reference = { read: matches(/^ {2}(\w+): (OK|SKIP|FAIL)/gm) };
+  const suite = { files, flags: ['--retries', '0'], ends: 'failed', reference } as const;
+  compareWithFramework('environments', {
+    ...suite,
+    command: ['tox'],
+    flags: [...suite.flags, '--batch-size', '1'],
+    nameOf: ({ name }) => name,
+  });
+  compareWithFramework('only a skipped environment', { ...suite, command: ['tox', '-e', 'absent'] });
+});
+
+describe('nox', needs('nox'), () => {
+  compareWithFramework('sessions', {
+    files: {
+      'noxfile.py': `import nox
+@nox.session(python=False)
+@nox.parametrize("code", [0, 1])
+def exits(session, code): session.run("sh", "-c", f"exit {code}")
+@nox.session(python=False)
+def absent(session): session.skip("not here")
+`,
+    },
+    command: ['nox'],
+    flags: ['--retries', '0'],
+    ends: 'failed',
+    reference: { read: matches(/^nox > \* (\S+): (\w+)/gm) },
+  });
+});
+
+describe.for(['tox', 'nox'] as const)('a script that runs %s', (tool) => {
+  test('passes without an interpreter as the tool does, and reports the skip', needs(tool), async () => {
+    const files = {
+      run: `VIRTUALENV_NO_SEED=1 ${tool}`,
+      'tox.ini': '[tox]\nenv_list = py, py399\nno_package = true\nskip_missing_interpreters = true',
+      'noxfile.py':
+        'import nox\nnox.options.download_python = "never"\n@nox.session(python="3.99")\ndef absent(session): pass',
+    };
+    const { exitCode, error, summary } = await (await suiteOf(files, ['sh', 'run'])).run();
+    expect({ exitCode, error }).toEqual({ exitCode: 0, error: undefined });
+    expect(summary).toEqual(['passed sh run#sh run', expect.stringMatching(/^skipped sh run#(py399|absent)/)]);
+  });
+});

@@ -1,0 +1,3 @@
+export const configOf = (options: object) => ({
+  'package.json': JSON.stringify({ jest: { cacheDirectory: 'cache', ...options } }),
+});

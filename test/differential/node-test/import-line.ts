@@ -1,0 +1,1 @@
+export const IMPORT = `const { test, describe, before, after } = require('node:test');\n`;
