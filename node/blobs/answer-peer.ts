@@ -32,7 +32,7 @@ const NOTHING = new Uint8Array(0);
 export interface PeerAnswersDependencies {
   readonly local: LocalStore;
   readonly peers: Pick<Peers, 'read'>;
-  readonly holders: Pick<Holders, 'selfLeaves' | 'promisedCopies' | 'agreesWith'>;
+  readonly holders: Pick<Holders, 'selfLeaves' | 'promisedCopies' | 'agreesWith' | 'unlocated'>;
   readonly count: Pick<CopyCount, 'least'>;
   /** Opens the table for the first request for a result. */
   readonly results: () => Promise<ResultTable>;
@@ -184,7 +184,9 @@ export class PeerAnswers {
     const holdings = Uint8Array.from(found, (holding) => HOLDINGS.indexOf(isHidden ? 'none' : holding));
     // Looking at the disk costs a system call, which only an eviction needs.
     const nearlyFull = request.sizes === undefined && !leaving && this.#local.space.isNearlyFull;
-    return BULK.encodeAnswer('have', { holdings, leaving, leastCopies, disagrees, nearlyFull });
+    const unlocated = request.view === undefined ? [] : holders.unlocated();
+    const answer = { holdings, leaving, leastCopies, disagrees, nearlyFull };
+    return BULK.encodeAnswer('have', { ...answer, ...(unlocated.length > 0 && { unlocated }) });
   }
 
   async #holdings({

@@ -334,6 +334,17 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     return { addresses: network.addresses(), store: this.#local.index.storeId };
   }
 
+  /**
+   * Whether a member answers a request for blobs, knows no holder that this node does not, and has the address at
+   * which it fetches the copies of large blobs from this node.
+   * @throws Fault `peerUnreachable`, `timedOut`
+   */
+  async reaches(id: NodeId): Promise<boolean> {
+    if (!this.#holders.reachable().includes(id)) return false;
+    const { disagrees, unlocated = [] } = await this.#replication.peers.report(id, this.#holders.view(), []);
+    return disagrees !== true && !unlocated.includes(this.#options.network.self);
+  }
+
   /** Copies blobs, for a limited time, to the members that should hold them once this node has left. */
   async handOver(): Promise<HandOver> {
     // Until then, the index may lack blobs.

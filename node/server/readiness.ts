@@ -2,6 +2,7 @@ import type { Readiness } from '../../src/api/views/views.ts';
 import { clusterHas } from '../../src/state/tables/cluster-level.ts';
 import type { NodeWarnings } from '../platform/node-warnings.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
+import type { FirstContact } from './blobs/first-contact.ts';
 import type { Replica } from './replica/replica.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { PeerNetwork } from './p2p/network.ts';
@@ -10,12 +11,13 @@ export interface ReadinessSources {
   readonly config: Pick<NodeConfig, 'runner' | 'engines'>;
   readonly network: Pick<PeerNetwork, 'foreign' | 'self'>;
   readonly warnings: Pick<NodeWarnings, 'list'>;
+  readonly firstContact: Pick<FirstContact, 'awaited'>;
 }
 
 export const KEY_REFUSED = 'other members refuse the cluster key of this node: see `quorate rejoin`';
 
 export function nodeReadiness(
-  { config, network, warnings }: ReadinessSources,
+  { config, network, warnings, firstContact }: ReadinessSources,
   replica: Pick<Replica, 'leader' | 'state'>,
   runner: Pick<RunnerHost, 'isRegistered' | 'obstacle' | 'isProbing'> | null,
 ): Readiness {
@@ -25,6 +27,8 @@ export function nodeReadiness(
   if (warnings.list().some(({ code }) => code === 'keyRefused')) missing.push(KEY_REFUSED);
   if (replica.leader === null) missing.push('no leader is known');
   if (replica.state.cluster === null) missing.push('the state of the cluster has not arrived yet');
+  const awaited = firstContact.awaited();
+  if (awaited.length > 0) missing.push(`the blobs of ${awaited.join(', ')} cannot be reached yet`);
   const hasEngines = Object.keys(config.engines).length > 0 && clusterHas(replica.state, 'pools');
   if (hasEngines && replica.state.nodes.get(network.self)?.engines === undefined) {
     missing.push('the cluster does not know the engines of this node yet');

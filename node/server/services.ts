@@ -147,7 +147,7 @@ function createObservers({ self, replica, network, config: { dataDir }, registry
 async function openStores(context: Context, membership: Membership, shutdown: AsyncDisposableStack) {
   const { replica, config, folder, founding, reactions, warnings, logger } = context;
   const jobs = new JobStore(replica);
-  const { blobs, storage, blobMembers, neededBlobs } = await openBlobs(
+  const { blobs, storage, blobMembers, firstContact, neededBlobs } = await openBlobs(
     {
       ...context,
       ...founding,
@@ -161,7 +161,7 @@ async function openStores(context: Context, membership: Membership, shutdown: As
   );
   const mirror = new MirroredImages({ blobs, replica, warnings, logger }, config.mirrors);
   const logs = openLogs(context, { blobs, jobs });
-  return { jobs, blobs, storage, blobMembers, neededBlobs, mirror, logs };
+  return { jobs, blobs, storage, blobMembers, firstContact, neededBlobs, mirror, logs };
 }
 
 /** What members do together, and what one of them does as the leader. */
@@ -303,7 +303,7 @@ function createCore(context: Context, components: Components): Core {
     sealer: components.sealer,
 
     quorum: components.contact,
-    readiness: () => nodeReadiness(context, replica, late.runner),
+    readiness: () => nodeReadiness({ ...context, firstContact: components.firstContact }, replica, late.runner),
     appliedIndex: () => replica.applier.applied,
   };
 }

@@ -71,6 +71,8 @@ const have = defineCall(
     disagrees: z.boolean().default(false),
     /** It may have evicted the blobs that it lacks. Only set for a request without `sizes`. */
     nearlyFull: z.boolean().default(false),
+    /** The members whose address for blobs it lacks, if there are any. Only set for a request with a `view`. */
+    unlocated: z.array(text).readonly().optional(),
   }),
 );
 

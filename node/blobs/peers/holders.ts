@@ -138,6 +138,11 @@ export class Holders {
     return this.members.filter(isReachable).map(({ id }) => id);
   }
 
+  /** Other members that have not reported an address, so that this node cannot fetch what they offer. */
+  unlocated(): readonly NodeId[] {
+    return this.members.filter(({ addresses }) => addresses === null).map(({ id }) => id);
+  }
+
   /** Whether all copies of an acknowledged blob can be on other members than these and this node. */
   mayBeElsewhere(asked: readonly NodeId[]): boolean {
     const others = this.members.filter(({ id }) => !asked.includes(id));

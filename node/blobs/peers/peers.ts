@@ -39,6 +39,7 @@ export interface Holdings extends HolderReport {
   /** As in the answer to `have`. */
   readonly disagrees?: boolean;
   readonly nearlyFull?: boolean;
+  readonly unlocated?: readonly string[] | undefined;
 }
 
 export type Held = Pick<Holdings, 'found' | 'leaving' | 'nearlyFull'>;

@@ -20,7 +20,7 @@ export interface BlobClient
     WorkerBlobs,
     Pick<
       BlobHost,
-      'need' | 'measure' | 'setMembers' | 'setLevel' | 'setKeys' | 'bulkAddresses' | 'handOver' | 'figures'
+      'need' | 'measure' | 'setMembers' | 'setLevel' | 'setKeys' | 'bulkAddresses' | 'reaches' | 'handOver' | 'figures'
     >,
     Pick<BlobThreadCalls, 'serveGrpc' | 'close'> {}
 

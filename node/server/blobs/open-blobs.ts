@@ -14,6 +14,7 @@ import type { DataFolder } from '../storage/data-folder.ts';
 import { type BlobClient, startBlobClient } from './blob-client.ts';
 import { registerBlobMetrics } from './blob-metrics.ts';
 import { checkBulkPort, CopiesWarning } from './bulk-warnings.ts';
+import { FirstContact } from './first-contact.ts';
 import { MemberFeed } from './member-feed.ts';
 import { NeedFeed, type NeedFeedDependencies } from './need-feed.ts';
 import { StorageAdmission } from './storage-admission.ts';
@@ -28,7 +29,7 @@ export interface OpenBlobsDependencies {
   readonly isLeaving: (id: NodeId) => boolean;
   /** Called when the blob thread ended unexpectedly, which is a bug. */
   readonly onFatal: (error: unknown) => void;
-  readonly replica: Pick<Replica, 'state' | 'consensus' | 'barrier' | 'propose' | 'setGate'>;
+  readonly replica: Pick<Replica, 'state' | 'leader' | 'consensus' | 'barrier' | 'propose' | 'setGate'>;
   readonly findJob: NeedFeedDependencies['findJob'];
   readonly logger: Logger;
   readonly warnings: Pick<NodeWarnings, 'set'>;
@@ -42,6 +43,7 @@ export interface OpenBlobsDependencies {
 export interface OpenedBlobs {
   readonly blobs: BlobClient;
   readonly blobMembers: MemberFeed;
+  readonly firstContact: FirstContact;
   readonly neededBlobs: NeedFeed;
   readonly storage: StorageAdmission;
 }
@@ -86,10 +88,19 @@ export async function openBlobs(
   const blobMembers = new MemberFeed({ self, network, members, isLeaving, learners, blobs: { setMembers }, logger });
   blobMembers.start();
   shutdown.defer(() => blobMembers.stop());
+  const firstContact = new FirstContact({
+    members: () => (replica.leader === null || replica.state.cluster === null ? null : [...members().keys()]),
+    isConnected: (id) => network.connected().includes(id),
+    reaches: (id) => blobs.reaches(id),
+    clock: () => performance.now(),
+    logger,
+  });
+  firstContact.start();
+  shutdown.defer(() => firstContact.stop());
   const neededBlobs = new NeedFeed({ replica, findJob, blobs, logger });
   void neededBlobs.start();
   shutdown.defer(() => neededBlobs.stop());
   const storage = new StorageAdmission({ replica, feed: neededBlobs, blobs });
   replica.setGate(storage);
-  return { blobs, blobMembers, neededBlobs, storage };
+  return { blobs, blobMembers, firstContact, neededBlobs, storage };
 }

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { CreatedJoinToken } from '../../../src/api/views/views.ts';
@@ -30,9 +31,13 @@ describe('joining', () => {
 
   afterEach(() => extra?.destroy());
 
-  it('refuses a token that is used up', async () => {
+  it('admits one node with a token for one use, and that node reads blobs as soon as it is ready', async () => {
+    const body = 'stored before the join';
+    const path = `/v1/blobs/sha256/${createHash('sha256').update(body).digest('hex')}`;
+    expectStatus(await cluster().node(0).api.http.send('PUT', path, { body }), 201);
     const token = await joinToken(cluster(), { uses: 1, ttl: '1h' });
-    await cluster().join(token);
+    const joined = await cluster().join(token);
+    expectStatus(await joined.api.http.get(path), 200);
     extra = cluster().add();
     await expectRefused(extra, token, /\(tokenUsedUp\)/);
     cluster().nodes.pop();

@@ -8,6 +8,7 @@ const sources: ReadinessSources = {
   config: { runner: { resources: {}, labels: {} }, engines: {} } as unknown as ReadinessSources['config'],
   network: { foreign: () => [], self: R1 },
   warnings: { list: () => [] },
+  firstContact: { awaited: () => [] },
 };
 const { state } = TestReplica.founded();
 
@@ -36,6 +37,14 @@ it('a node is not ready without a leader and the state of its cluster', () => {
   const runner = { isRegistered: true, isProbing: false, obstacle: null };
   const { missing } = nodeReadiness(sources, { leader: null, state: new ClusterState() }, runner);
   expect(missing).toEqual(['no leader is known', 'the state of the cluster has not arrived yet']);
+});
+
+it('a node is not ready before it reaches the blobs of the other members', () => {
+  const runner = { isRegistered: true, isProbing: false, obstacle: null };
+  expect(nodeReadiness({ ...sources, firstContact: { awaited: () => [R1] } }, { leader: R1, state }, runner)).toEqual({
+    ready: false,
+    missing: [`the blobs of ${R1} cannot be reached yet`],
+  });
 });
 
 it('a node whose key is refused is not ready, even if it remembers a leader', () => {

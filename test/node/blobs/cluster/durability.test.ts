@@ -2,7 +2,7 @@ import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import type { BlobHost } from '../../../../node/blobs/blob-host.ts';
 import { CopyCount, Durability } from '../../../../node/blobs/cluster/durability.ts';
-import { Holders } from '../../../../node/blobs/peers/holders.ts';
+import { type BlobMember, Holders } from '../../../../node/blobs/peers/holders.ts';
 import { Peers } from '../../../../node/blobs/peers/peers.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
@@ -10,7 +10,7 @@ import { heldBlobs } from '../support.ts';
 import type { MemoryNetwork } from './memory-network.ts';
 import { IDS, startMembers } from './start-members.ts';
 
-const [A, B] = IDS as [NodeId, NodeId];
+const [A, B, C] = IDS as [NodeId, NodeId, NodeId];
 const BLOBS = heldBlobs(10, 100);
 const NAMES = BLOBS.map(({ name }) => name);
 const UPLOAD = { keepUntil: null };
@@ -81,4 +81,26 @@ test('a member promises no copies to one that lacks a member or knows another di
   expect(await peers.report(A, { a: null, b: null, c: null }, [])).toMatchObject({ disagrees: false, leastCopies: 2 });
   expect(await peers.report(A, { a: null, b: null }, [])).toMatchObject({ disagrees: true, leastCopies: 1 });
   expect(await peers.report(A, { a: 'lost', b: null, c: null }, [])).toMatchObject({ disagrees: true, leastCopies: 1 });
+});
+
+test('a member reaches another once each has the address of the other, and it knows all holders', async () => {
+  const { a, b } = await startMembers();
+  const member = (id: NodeId, addresses: readonly string[] | null) => ({
+    id,
+    addresses,
+    store: null,
+    connected: true,
+    leaving: false,
+  });
+  const inform = (host: BlobHost, ...members: BlobMember[]) => host.setMembers({ members, selfLeaves: false });
+  await inform(a, member(B, null));
+  await inform(b, member(A, [A]));
+  expect(await a.reaches(B), 'it lacks the address of the other').toBe(false);
+  await inform(a, member(B, [B]));
+  await inform(b, member(A, null));
+  expect(await a.reaches(B), 'the other lacks its address').toBe(false);
+  await inform(b, member(A, [A]), member(C, [C]));
+  expect(await a.reaches(B), 'the other knows a further holder').toBe(false);
+  await inform(b, member(A, [A]));
+  expect(await a.reaches(B)).toBe(true);
 });
