@@ -11,7 +11,6 @@ import { Connection } from '../../worker/protocol/connection.ts';
 import * as core from '../../worker/protocol/core.ts';
 import { Handlers } from '../../worker/protocol/handlers.ts';
 import { appendLogs } from '../../worker/protocol/streams.ts';
-import type { TimingConfig } from '../config/config.ts';
 import type { WorkerCredentials } from '../identity/worker-credentials.ts';
 import type { LeaseBatcher } from '../leader/lease-batcher.ts';
 import type { QuorumContact } from '../replica/quorum-contact.ts';
@@ -22,6 +21,7 @@ import { ReportBatcher } from './report-batcher.ts';
 import { SessionAdmission } from './session-admission.ts';
 import type { WorkerLogs } from './worker-logs.ts';
 import { WorkerReports, type WorkerReportsDependencies } from './worker-reports.ts';
+import { type LeaseTiming, workerLease } from './worker-lease.ts';
 
 /** One timer reviews all sessions at this interval. */
 const REVIEW_MS = 1_000;
@@ -77,7 +77,8 @@ export class Gateway {
   readonly #timer = every(REVIEW_MS, () => this.#review()).unref();
   #stopping: Fault | null = null;
 
-  constructor(dependencies: GatewayDependencies, timing: Pick<TimingConfig, 'leaseMs' | 'lostAfterMs'>) {
+  constructor(dependencies: GatewayDependencies, ofMember: LeaseTiming) {
+    const timing = workerLease(ofMember);
     const { replica, credentials, logs } = dependencies;
     this.#dependencies = dependencies;
     this.#leaseMs = timing.leaseMs;

@@ -12,7 +12,6 @@ import { RateLimiter } from '../../platform/rate-limiter.ts';
 import type { ReportResult } from '../../worker/control/control.ts';
 import { endWithoutOutputs } from '../../worker/files/file-failures.ts';
 import type * as core from '../../worker/protocol/core.ts';
-import type { TimingConfig } from '../config/config.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 import type { ReportBatcher } from './report-batcher.ts';
 import {
@@ -21,8 +20,8 @@ import {
   type EndReport,
   type StartReport,
 } from '../replica/attempt-reports.ts';
+import { type LeaseTiming, silenceUntilLost } from './worker-lease.ts';
 
-type LeaseTiming = Pick<TimingConfig, 'leaseMs' | 'lostAfterMs'>;
 type RequestOf<Call extends { readonly request: z.ZodType }> = z.output<Call['request']>;
 
 /** Each registration is written to the log, whether or not it changes anything. */
@@ -196,9 +195,4 @@ export class WorkerReports {
       return result;
     });
   }
-}
-
-/** A worker with a longer lease than this member's gets the same margin, so that its jobs stop before it is lost. */
-function silenceUntilLost({ leaseMs, lostAfterMs }: LeaseTiming, ofWorker = leaseMs): number {
-  return lostAfterMs + Math.max(0, ofWorker - leaseMs);
 }

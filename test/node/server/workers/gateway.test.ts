@@ -30,6 +30,7 @@ import {
 import { socketPair } from '../../worker/protocol/socket-pair.ts';
 import { WorkerLogs, type WorkerLogsDependencies } from '../../../../node/server/workers/worker-logs.ts';
 import { appendLogs } from '../../../../node/worker/protocol/streams.ts';
+import { parseDuration } from '../../../../src/base/units.ts';
 
 const POOL = 'pool' as TokenId;
 const HOUR_MS = 3_600_000;
@@ -43,7 +44,7 @@ const EMPTY_LOGS: WorkerLogsDependencies['logs'] = {
 };
 const logger = pino({ level: 'silent' });
 
-function setUp() {
+function setUp(timing = { leaseMs: 10_000, lostAfterMs: 15_000 }) {
   const cluster = TestReplica.founded();
   cluster.system({ kind: 'raiseLevel', level: 2 }, { kind: 'raiseLevel', level: 3 });
   cluster.local({ ...createToken(POOL, []), workers: { pool: 'linux' } } as Command);
@@ -79,7 +80,7 @@ function setUp() {
       logger,
       now: () => cluster.at,
     },
-    { leaseMs: 10_000, lostAfterMs: 15_000 },
+    timing,
   );
   onTestFinished(() => gateway.stop());
 
@@ -303,10 +304,35 @@ describe('the gateway', () => {
   });
 });
 
+describe('a worker of a member with a long lease', () => {
+  it.each([
+    { lease: '30m', lostAfter: '45m', given: '6m40s', lost: '10m' },
+    { lease: '10s', lostAfter: '1h', given: '10s', lost: '10m' },
+    { lease: '9m', lostAfter: '10m', given: '9m', lost: '10m' },
+  ])('registers with a lease of $given if the member has $lease and $lostAfter', async (times) => {
+    const { cluster, connect } = setUp({
+      leaseMs: parseDuration(times.lease),
+      lostAfterMs: parseDuration(times.lostAfter),
+    });
+    const { id, connection } = await connect(1);
+    const { leaseMs } = await connection.call(core.hello, HELLO);
+    expect(await connection.call(core.register, { ...OFFER, leaseMs })).toEqual({ ok: true });
+    expect(leaseMs).toBe(parseDuration(times.given));
+    expect(cluster.state.runners.get(id)?.lostAfterMs).toBe(parseDuration(times.lost));
+  });
+});
+
 describe('a worker that has its lease from another member', () => {
+  it('is refused if its jobs would outlast the longest silence', async () => {
+    const { connection } = await setUp().join(1);
+    const answer = await connection.call(core.register, { ...OFFER, leaseMs: 600_000 });
+    expect(answer).toMatchObject({ ok: false, code: 'tooLarge' });
+  });
+
   it.each([
     [60_000, 65_000],
     [2_000, 15_000],
+    [599_000, 600_000],
   ])('with %i ms is lost after %i ms', async (leaseMs, lostAfterMs) => {
     const { cluster, join } = setUp();
     const { id, connection } = await join(1);
