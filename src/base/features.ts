@@ -234,6 +234,8 @@ export const FEATURES = {
   s3Options: 4,
   /** A change of settings can require that nobody has changed them since they were read. */
   conditionalChanges: 4,
+  /** The index of a schedule stays valid for a conditional change while the schedule is planned and fired. */
+  scheduleIndexOutlastsFirings: 5,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

@@ -59,7 +59,9 @@ export const scheduleView = z
     owner: z.string().describe('The principal that submits its jobs.'),
     createdAt: time,
     changedAt: time,
-    index: z.int(),
+    index: z
+      .int()
+      .describe('Grows with each edit and firing. From level 5, it is valid as `ifIndex` until the next edit.'),
   })
   .meta({ id: 'Schedule' });
 export type ScheduleView = Wire<typeof scheduleView>;

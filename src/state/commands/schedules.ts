@@ -107,7 +107,9 @@ export const setSchedule = defineLogCommand({
   apply(changes, { change, ifIndex, ...name }, caller) {
     const schedule = findSchedule(changes.state, name);
     if ('code' in schedule) return schedule;
-    const stale = refuseStaleChange(`the schedule ${name.name}`, schedule.index, ifIndex);
+    const stale = isReadSinceLastEdit(changes.state, schedule, ifIndex)
+      ? null
+      : refuseStaleChange(`the schedule ${name.name}`, schedule.index, ifIndex);
     if (stale !== null) return stale;
     const isTakeover = takesOver(changes, schedule, change);
     const kept = change.spec === undefined ? schedule.limits : undefined;
@@ -125,6 +127,12 @@ export const setSchedule = defineLogCommand({
     return replaceSchedule(changes, schedule, withLimits(changes.state, changed, limits));
   },
 });
+
+/** Planning and firing raise the index of a schedule, but leave the settings as the caller has read them. */
+function isReadSinceLastEdit(state: ClusterState, { revision, index }: Schedule, ifIndex: number | undefined): boolean {
+  if (ifIndex === undefined || !clusterHas(state, 'scheduleIndexOutlastsFirings')) return false;
+  return revision <= ifIndex && ifIndex <= index;
+}
 
 /** An owner whose token is valid stays, unless the caller replaces the job or asks for a takeover by changing nothing. */
 function takesOver({ state, now }: ChangeSet, { owner }: Schedule, change: Partial<ScheduleSettings>): boolean {

@@ -44,6 +44,22 @@ function fire(
   return replica.system(fireSchedule(replica.schedule('s'), n, some));
 }
 
+function atLevel(wanted: number): TestReplica {
+  const replica = TestReplica.withRunner();
+  for (let level = 2; level <= wanted; level += 1) replica.system({ kind: 'raiseLevel', level });
+  return replica;
+}
+
+/** An edit on the condition that the schedule is as it is now. */
+function editOf(replica: TestReplica) {
+  return {
+    kind: 'setSchedule',
+    name: 's',
+    change: { overlap: 'allowAll' },
+    ifIndex: replica.schedule('s').index,
+  } as const;
+}
+
 const outcomes = (replica: TestReplica) => replica.schedule('s').firings.map(({ outcome }) => outcome);
 const has = (replica: TestReplica, n: number) => replica.disk.has(`job ${jobId(n)}`);
 
@@ -64,6 +80,29 @@ describe('a schedule', () => {
       counts: { fired: 1, skipped: 0, missed: 0, refused: 0 },
       firings: [{ due: START + SECOND, outcome: 'fired', job: jobId(1) }],
     });
+  });
+
+  it.each([
+    [4, refused('conflict')],
+    [5, DONE],
+  ])('at level %i, answers an edit of what was read before a firing with %o', (level, expected) => {
+    const replica = atLevel(level);
+    replica.local(createSchedule('s'));
+    const edit = editOf(replica);
+    replica.system(planSchedule(replica.schedule('s'), replica.at + SECOND));
+    fire(replica, 1);
+    expect(replica.local(edit)).toEqual([expected]);
+  });
+
+  it('refuses an edit of what was read before another edit, or before it was created again', () => {
+    const replica = planned({}, atLevel(5));
+    const first = editOf(replica);
+    expect(replica.local(first, first)).toEqual([DONE, refused('conflict')]);
+    const second = editOf(replica);
+    expect(replica.local({ ...second, ifIndex: second.ifIndex + 1 })).toEqual([refused('conflict')]);
+    replica.local({ kind: 'deleteSchedule', name: 's' }, createSchedule('s'));
+    expect(replica.local(second)).toEqual([refused('conflict')]);
+    expect(replica.local({ ...second, ifIndex: 0 })).toEqual([refused('conflict')]);
   });
 
   it('is reported as changed once per entry, with its last state', () => {
