@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { Rejection } from './errors.ts';
 import { isGroupId, isJobId } from './ids.ts';
 import { LIMITS } from './limits.ts';
+import { normalizeTime } from './normalize-time.ts';
 
 /** Schemas for the fields of a job spec, which every other entrance uses for the same kind of value. */
 
@@ -46,6 +47,14 @@ export const environment = z
 export const identifier = z
   .string()
   .regex(/^[A-Za-z0-9][A-Za-z0-9._/-]{0,127}$/, 'must be a name of letters, digits and ._/-');
+
+const NOT_A_TIME = 'must be a time with an offset, such as 2030-01-31T08:00:00Z or "2030-01-31 09:00 +0100"';
+
+/** A time that a person may have typed. The result has the form of RFC 3339, so every version can read it. */
+export const givenTime = z
+  .string()
+  .overwrite(normalizeTime)
+  .check(z.iso.datetime({ offset: true, error: NOT_A_TIME }));
 
 export const jobReference = z.string().refine(isJobId, 'must be the id of a job: a UUID in lower case');
 export const groupReference = z.string().refine(isGroupId, 'must be the id of a group: a UUID in lower case');

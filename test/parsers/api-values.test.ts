@@ -32,6 +32,7 @@ import { parseWorkerCredential } from '../../src/access/worker-credential.ts';
 import { parsePosition } from '../../src/api/views/to-event-view.ts';
 import { parseS3Address } from '../../src/backups/s3-address.ts';
 import { decodeText } from '../../src/base/decode-text.ts';
+import { normalizeTime } from '../../src/base/normalize-time.ts';
 import { parseJson, parseJsonOrNull } from '../../src/base/parse-json.ts';
 import { expandSizeUnit, parseDuration, parseSize } from '../../src/base/units.ts';
 import { ProtocolError } from '../../src/client/http/client-error.ts';
@@ -73,6 +74,7 @@ describeParsers([
     parse: (input) => decodeText(input, 'it'),
   },
   { name: 'durations', samples: ['1h30.5m250ms'], parse: text(parseDuration) },
+  { name: 'times', samples: ['2030-01-31 09:00:00,5 +0100', '2030-01-31T09:00Z'], parse: text(normalizeTime) },
   { name: 'sizes', samples: ['1.5 GiB', '512M'], parse: text((size) => parseSize(expandSizeUnit(size))) },
   { name: 'constraints', samples: ['os == linux', 'zone not in (a, "b c")'], parse: text(parseConstraint) },
   {

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import { AUDIT_KINDS } from '../../../src/access/audit/entry.ts';
+import { normalizeTime } from '../../../src/base/normalize-time.ts';
 import type { AuditEntryView } from '../../../src/api/views/audit-view.ts';
 import type { Page as ListPage } from '../../../src/api/views/views.ts';
 import { formatNumber, formatQuantity, inWords } from '../../../src/api/wording/format.ts';
@@ -108,7 +109,7 @@ function readPage(
 /** A time, or a duration before now. */
 function timeOf(text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
-  const at = /^\d{4}-/.test(text) ? Date.parse(text) : Date.now() - parseDuration(text);
+  const at = /^\d{4}-/.test(text) ? Date.parse(normalizeTime(text)) : Date.now() - parseDuration(text);
   if (Number.isNaN(at)) throw new Error(`"${text}" is not a time such as 2030-01-31T08:00:00Z.`);
   return new Date(at).toISOString();
 }

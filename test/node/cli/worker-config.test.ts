@@ -52,6 +52,7 @@ describe('the settings of a worker', () => {
     [{ deadline: '10s' }, /more than 20s/],
     [{ deadline: '2001-01-01T00:00:00Z' }, /more than 20s/],
     [{ deadline: '2099-01-01T00:00:00' }, /must be a duration/],
+    [{ deadline: '2001-01-01 00:00 +0100' }, /more than 20s/],
     [{ spot: 'http://127.0.0.1:1' }, /aws, gcp or azure/],
     [{ idleExit: '0s' }, /--idle-exit/],
     [{ maxJobs: '0' }, /--max-jobs/],

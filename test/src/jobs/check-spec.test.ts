@@ -6,6 +6,29 @@ import { checkBatchLine, checkJobSpec } from '../../../src/jobs/check-spec.ts';
 const refusal = (code: string, field?: string) =>
   expect.objectContaining({ code, details: field === undefined ? {} : { field } });
 
+describe('the time `notBefore`', () => {
+  it.each([
+    ['2030-01-31T09:00:00.120+01:00', '2030-01-31T09:00:00.120+01:00'],
+    ['2030-01-31 09:00:00.123456+01:00', '2030-01-31T09:00:00.123456+01:00'],
+    ['2030-01-31T09:00:00+0530', '2030-01-31T09:00:00+05:30'],
+    ['2030-01-31 09:00:00 -0800', '2030-01-31T09:00:00-08:00'],
+    ['2030-01-31 09:00:00+01', '2030-01-31T09:00:00+01:00'],
+    ['2030-01-31T09:00:00,5+01:00', '2030-01-31T09:00:00.5+01:00'],
+    ['2030-01-31 09:00 UTC', '2030-01-31T09:00:00Z'],
+    ['2030-01-31t09:00:00z', '2030-01-31T09:00:00Z'],
+  ])('accepts %s as %s', (notBefore, stored) => {
+    expect(checkJobSpec({ command: ['x'], notBefore }).notBefore).toBe(stored);
+    expect(checkBatchLine({ command: ['x'], notBefore }).notBefore).toBe(stored);
+  });
+
+  it.each(['2030-01-31 09:00:00', '2030-01-31', '2030-01-31 09:00 CST', '2030-02-30 09:00Z', '2030-01-31 09:00+2500'])(
+    'refuses %s, and shows a valid form',
+    (notBefore) => {
+      expect(() => checkJobSpec({ command: ['x'], notBefore })).toThrow('notBefore: must be a time with an offset');
+    },
+  );
+});
+
 describe('checkJobSpec', () => {
   it('accepts a spec with the documented fields', () => {
     const spec = {

@@ -1,6 +1,7 @@
 import { AUDIT_CHAINS, type AuditEntry } from '../../../../src/access/audit/entry.ts';
 import type { AuditEntryView } from '../../../../src/api/views/audit-view.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { normalizeTime } from '../../../../src/base/normalize-time.ts';
 import { auditPages, verifyAudit } from '../../../../src/client/resources/verify-audit.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
@@ -93,7 +94,7 @@ function objectOf({
 /** A time, or a duration before now. @throws UsageError */
 function timeOf(flag: string, text: string | undefined, now: number): string | undefined {
   if (text === undefined) return undefined;
-  const at = /^\d{4}-/.test(text) ? Date.parse(text) : now - readDurationFlag(flag, text);
+  const at = /^\d{4}-/.test(text) ? Date.parse(normalizeTime(text)) : now - readDurationFlag(flag, text);
   if (!Number.isFinite(at)) throw new UsageError(`${flag} must be a time such as 2030-01-31T08:00:00Z, or a duration`);
   return new Date(at).toISOString();
 }

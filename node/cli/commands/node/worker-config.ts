@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import type { Level } from 'pino';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { normalizeTime } from '../../../../src/base/normalize-time.ts';
 import { plainValue } from '../../../../src/base/plain-value.ts';
 import { expandSizeUnit, parseSize } from '../../../../src/base/units.ts';
 import { splitAddresses } from '../../../../src/client/http/find-cluster.ts';
@@ -165,8 +166,15 @@ function maxJobsOf(text: string | undefined): number | undefined {
 
 function deadlineOf(text: string | undefined): number {
   if (text === undefined) return Infinity;
-  const isTime = /^\d{4}-\d\d-\d\dT.*(Z|[+-]\d\d:\d\d)$/.test(text);
-  const ms = isTime ? Date.parse(text) - Date.now() : readDurationFlag('--deadline', text);
+  const time = normalizeTime(text);
+  const isTime = /^\d{4}-\d\d-\d\dT.*(Z|[+-]\d\d:\d\d)$/.test(time);
+  if (!isTime && /^\d{4}-/.test(text)) {
+    throw new UsageError(
+      `--deadline must be a duration, or a time with an offset such as Z or +01:00, not ${text}`,
+      HELP,
+    );
+  }
+  const ms = isTime ? Date.parse(time) - Date.now() : readDurationFlag('--deadline', text);
   if (ms > DEADLINE_MARGIN_MS) return ms;
   throw new UsageError(`--deadline must be more than ${DEADLINE_MARGIN_MS / 1000}s from now, not ${text}`, HELP);
 }

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { hashAuditEntry } from '../../../../../src/access/audit/chain.ts';
 import { type AuditEntry, NO_AUDIT } from '../../../../../src/access/audit/entry.ts';
+import { listAudit } from '../../../../../src/api/endpoints/audit.ts';
 import { toAuditView } from '../../../../../src/api/views/audit-view.ts';
 import type { TokenId } from '../../../../../src/base/ids.ts';
 import { answerJson } from '../../../../support/command-line/fake-api.ts';
@@ -64,3 +65,13 @@ it.each([
   serve(chainOf(1));
   expect((await cli.quorate(['audit', '--since', since, '--until', until])).code).toBe(code);
 });
+
+it.each(['2030-01-31T09:00:00+01', '2030-01-31 09:00 +0100'])(
+  'the command and the API read the time %s',
+  async (since) => {
+    serve(chainOf(1));
+    await cli.quorate(['audit', '--since', since]);
+    expect(cli.api.requests[0]?.query.get('since')).toBe('2030-01-31T08:00:00.000Z');
+    expect(listAudit.query?.parse({ since }).since).toBe(Date.UTC(2030, 0, 31, 8));
+  },
+);
