@@ -53,7 +53,9 @@ it('restores all that two teams had from a backup under load, and continues thei
   const node = new NodeProcess({ name: 'restored', folder: join(cluster().folder, 'restored') });
   onTestFinished(() => node.destroy());
   const restore = ['restore', target, '--data', node.dataDir, '--take-over'];
-  await admin.text(restore, PASSPHRASE);
+  const advice = await admin.text(restore, PASSPHRASE);
+  expect(advice).toContain(`quorate up --data ${node.dataDir} SETTINGS\n`);
+  expect(advice).toMatch(/--http-tls-cert.*--isolation/);
   node.token = admin.token;
   await node.start('up', [...ANY_PORT, '--cpu', '2']);
 

@@ -45,9 +45,13 @@ export const restore: Action<typeof RESTORE> = async (context, { target }, optio
   const raised = `The level rises from ${head.level} to ${level}, so nodes of earlier versions cannot join.`;
   const text = `Restored cluster ${head.clusterId} as of ${head.madeAt} as the new cluster ${clusterId}.
 
-  to start it:            quorate up --data ${dataDir}
+  to start it:            quorate up --data ${dataDir} SETTINGS
   without an admin token: quorate token recover --data ${dataDir}
   to add more nodes:      quorate token create --join
+
+A backup does not contain the settings of nodes. Replace SETTINGS with those of a former member: --config FILE, or flags
+such as --http-tls-cert, --grpc-tls-cert, --isolation and --job-user. Without them, the node uses no TLS and runs the
+restored jobs without a sandbox, as its own user. To inspect the cluster without running jobs, add --no-runner.
 
 All tokens except join tokens remain valid. ${summary}`;
   const value = { dataDir, nodeId, clusterId, from: head, backup, lost, detached, ...otherClusters(others) };
