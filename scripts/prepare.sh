@@ -4,6 +4,6 @@
 set -eu
 [ -n "${npm_package_resolved:-}" ] || exit 0
 cd "$(dirname "$0")/.."
-# With `npm install --global URL`, npm has installed nothing in the clone.
+# With `npm install --global --install-links URL`, npm has installed nothing in the clone.
 env -u npm_package_resolved npm_config_global=false npm_config_omit= sh scripts/install.sh
 exec node_modules/.bin/node scripts/packages/dist.ts
