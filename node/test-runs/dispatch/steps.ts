@@ -10,13 +10,12 @@ import type { CoverageMerger } from '../coverage/coverage-merger.ts';
 import type { ReturnedFiles } from '../files/returned-files.ts';
 import { APP_REFUSED, DEVICE_LOST, type Framework, type Step } from '../frameworks/common/framework.ts';
 import { listedUnits, unexplainedExit } from '../frameworks/common/plugin-events.ts';
+import { NOT_STARTED } from '../frameworks/common/step-files.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
 import { clipOutput, nameSome, withRelativePaths } from '../results/describe-case.ts';
 import { StepFailed, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import { type EndedStep, RunningStep, type StepLimits } from './running-step.ts';
 
-/** The exit codes of a shell that cannot start a program. */
-const NOT_STARTED: readonly (number | null)[] = [126, 127];
 /** A device that needs longer to show its state is frozen. */
 const INSPECTION_MS = 60_000;
 const SKIP_OUTPUT_LENGTH = 512;

@@ -11,6 +11,9 @@ const SHOWN_LINES = 200;
 /** One line may list all tests of a suite. Twice as much must still fit into a string. */
 const LINE_MAX_LENGTH = 200 * 1024 * 1024;
 
+/** The exit codes of a shell that cannot start a program. */
+export const NOT_STARTED: readonly (number | null)[] = [126, 127];
+
 /** The lines of a file that a step has left; none if it is missing. */
 export function readStepLines({ folder }: StepResult, name: string): AsyncGenerator<string, void> {
   return linesIn(join(folder, name));

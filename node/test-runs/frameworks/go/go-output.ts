@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../src/testing/test.ts';
+import { NOT_STARTED } from '../common/step-files.ts';
 import { appendLine, joinResults, type StartedCase, summaryOf, Transcript } from '../common/transcript.ts';
 import { OWN_WORK } from './go-command.ts';
 
@@ -28,7 +29,9 @@ export async function readGoEvents(
     if (event?.Package) packages.get(event.Package)?.add(event);
     else appendLine(ofGo, event?.Output.trimEnd() ?? line);
   }
-  const broken = exitCode ? [...bySuite].filter(([suite]) => packages.get(suite)?.isBroken) : [];
+  // If this worker lacks Go, its packages get no result, so that another worker runs them.
+  const hasGoFailed = exitCode && !NOT_STARTED.includes(exitCode);
+  const broken = hasGoFailed ? [...bySuite].filter(([suite]) => packages.get(suite)?.isBroken) : [];
   const ran = [...packages.values()].filter(({ isBroken }) => !isBroken || !exitCode).map((one) => one.results());
   const unbuilt = broken.flatMap(([suite, own]) => {
     const failure = { suite, name: suite, status: 'failed', ms: 0, message: 'Go cannot build it', ...ofGo } as const;

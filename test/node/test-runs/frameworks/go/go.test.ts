@@ -44,6 +44,15 @@ test('fails the tests of a package whose TestMain fails before them', async () =
   expect(results.get('m.A')?.cases).toMatchObject([{ status: 'failed', output: 'offline\n' }]);
 });
 
+test.each([
+  [1, ['m#m failed']],
+  [127, []],
+])('blames a package without events for the exit code %d only if Go has started', async (exitCode, cases) => {
+  const go = await frameworkFor(detectGo, 'go test');
+  const result = await recorded(exitCode, { '0.log': 'a message\n', '0.exit': String(exitCode) });
+  expect(casesOf(await go.readResults([testOf('A')], result))).toEqual(cases);
+});
+
 test('counts a test that was not listed, and leaves those open that -failfast has prevented', async () => {
   const events = 'run Other, fail Other, > FAIL, fail ';
   const all = await read(['A', 'B'], events);
