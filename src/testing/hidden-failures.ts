@@ -20,10 +20,24 @@ export function noteEvidence(
 }
 
 /**
- * Whether the test has quarantined cases, and its other cases were not seen to pass in a process without a failure.
- * The exit code that the quarantined cases explain could then have a second cause.
+ * The members that share a process with quarantined cases, and were not seen to pass without them. The exit code that
+ * the quarantined cases explain could then have a second cause.
  */
-export function isQuarantineUnconfirmed({ test, runs, evidence }: Member, rules: VerdictRules): boolean {
+export function unconfirmedMembers(members: readonly Member[], rules: VerdictRules): readonly Member[] {
+  const unitOf = ({ test }: Member): string => test.unit ?? test.id;
+  const hasQuarantined = ({ test, runs }: Member): boolean =>
+    runs.some(hasFailure) && judge(test, '', runs, rules).some(({ verdict }) => verdict === 'quarantined');
+  const quarantinedUnits = new Set(members.filter(hasQuarantined).map(unitOf));
+  // Leaving out a quarantined case also leaves out its namesakes in the other tests of its unit.
+  const hasLostCases = (member: Member): boolean =>
+    member.evidence === 'omittedTooMuch' &&
+    quarantinedUnits.has(unitOf(member)) &&
+    !isWhollyQuarantined(member.test, rules);
+  return members.filter((member) => hasLostCases(member) || isQuarantineUnconfirmed(member, rules));
+}
+
+/** Whether the test has quarantined cases, and its other cases were not seen to pass in a process without a failure. */
+function isQuarantineUnconfirmed({ test, runs, evidence }: Member, rules: VerdictRules): boolean {
   if (evidence === 'complete' || !runs.some(hasFailure) || isWhollyQuarantined(test, rules)) return false;
   const cases = judge(test, '', runs, rules);
   return (test.name === null || cases.length > 1) && cases.some(({ verdict }) => verdict === 'quarantined');

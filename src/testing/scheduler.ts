@@ -1,7 +1,7 @@
 import { assert } from '../base/errors.ts';
 import { type BatchOutcome, resultsOf, withNoteOnNeighbours } from './batch-outcome.ts';
 import { DividedFailures } from './divided-failures.ts';
-import { failsInTurns, isQuarantineUnconfirmed, noteEvidence } from './hidden-failures.ts';
+import { failsInTurns, noteEvidence, unconfirmedMembers } from './hidden-failures.ts';
 import { PoolQueue, type QueueOptions, type Selection } from './pool-queue.ts';
 import type { BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
@@ -314,8 +314,8 @@ export class Scheduler {
 
   /** The tests that could not be repeated without their quarantined cases, whose failures may therefore hide another. */
   unconfirmedQuarantines(): readonly Test[] {
-    const members = [...this.#pools.values()].flatMap((queue) => queue.members);
-    return members.filter((member) => isQuarantineUnconfirmed(member, this.#options)).map(({ test }) => test);
+    const members = [...this.#pools.values()].flatMap((queue) => unconfirmedMembers(queue.members, this.#options));
+    return members.map(({ test }) => test);
   }
 
   /** The results so far. */

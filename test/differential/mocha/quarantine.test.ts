@@ -15,10 +15,14 @@ test('a quarantined case hides no other failure of its process', needs('mocha'),
   expect(await runWithQuarantine('mocha', { 'test/a.js': KNOWN_FAILURE + late }, '*known*')).toMatch(FAILED_OUTSIDE);
 });
 
-test('a quarantined hook, or a case with a twin, is excused without a second run', needs('mocha'), async () => {
-  const hook = `it('a', () => {}); describe('b', () => { before('known', () => missing()); it('c', () => missing()); });`;
-  expect(await runWithQuarantine('mocha', { 'test/a.js': hook }, '*known*')).toMatch(UNCONFIRMED);
-  const twins = { 'test/a.js': `it('x', () => missing())`, 'test/b.js': `it('x', () => {})` };
-  expect(await runWithQuarantine('mocha --exit', twins, 'test/a.js#x')).toMatch(UNCONFIRMED);
-  expect(await runWithQuarantine('mocha --exit', twins, 'test/a.js')).toMatch(EXCUSED);
-});
+test(
+  'a notice says that a quarantined hook, or a case with a namesake, cannot be left out alone',
+  needs('mocha'),
+  async () => {
+    const hook = `it('a', () => {}); describe('b', () => { before('known', () => missing()); it('c', () => missing()); });`;
+    expect(await runWithQuarantine('mocha', { 'test/a.js': hook }, '*known*')).toMatch(UNCONFIRMED);
+    const twins = { 'test/a.js': `it('x', () => missing())`, 'test/b.js': `it('x', () => {})` };
+    expect(await runWithQuarantine('mocha --exit', twins, 'test/a.js#x')).toMatch(UNCONFIRMED);
+    expect(await runWithQuarantine('mocha --exit', twins, 'test/a.js')).toMatch(EXCUSED);
+  },
+);
