@@ -141,6 +141,8 @@ export const FEATURES = {
   pools: 3,
   /** The rules of `interruptions.ts` apply to attempts that are lost with a machine. */
   interruptions: 4,
+  /** The limit `plannedEnds` applies only on the machines of pools, and at the end of a worker's lifetime. */
+  plannedEndsByCause: 5,
   /** A submitted job must fit into the lifetime of a machine with a margin. */
   lifetimeMargin: 4,
   /** A machine that lacks what its pool declares gets no job. */

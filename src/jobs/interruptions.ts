@@ -21,6 +21,12 @@ export function isInterrupted(attempt: EndedAttempt): boolean {
 }
 
 /**
+ * Where planned ends are limited. `byCause`: on the machine of a pool, which a job can get evicted, and at the end of a
+ * lifetime, which a job can outlast. Other runners are stopped by their operators.
+ */
+export type PlannedEndRules = 'everywhere' | 'byCause';
+
+/**
  * Ends a job that was interrupted too often, or chooses a precaution for its next attempt.
  * @param job as its retry policy has left it
  * @param worker on which its last attempt ran; empty for other runners
@@ -29,6 +35,7 @@ export function afterInterruption(
   job: Job,
   worker: { readonly machine?: string; readonly endsAt?: Timestamp },
   now: Moment,
+  rules: PlannedEndRules,
 ): Job {
   const last = job.past.at(-1);
   if (last === undefined || !isInterrupted(last) || job.state === 'cancelled') return job;
@@ -44,6 +51,7 @@ export function afterInterruption(
   if (isFinal(next)) return { ...next, reason: `${isDeadline ? reason : next.reason}${earlier}` };
   // A job cannot cause the removal of its runner.
   if (last.lostWith === 'removedRunner') return next;
+  if (rules === 'byCause' && machine === undefined && !isDeadline) return next;
   const limit = limitReached(job);
   if (limit !== null) return finish(next, 'lost', `${reason}; ${limit}${earlier}`, now);
   if (machine === undefined) return next;

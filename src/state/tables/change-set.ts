@@ -145,7 +145,8 @@ export class ChangeSet extends TableChanges {
   /** A lost attempt may have been interrupted by the end of its machine, which has rules of its own. */
   #applyInterruption({ past, current }: LiveJob, job: Job): Job {
     if (job.past[past.length]?.outcome !== 'lost' || !clusterHas(this.state, 'interruptions')) return job;
-    return afterInterruption(job, this.state.runners.get(current.runner)?.worker ?? {}, this.now);
+    const rules = clusterHas(this.state, 'plannedEndsByCause') ? 'byCause' : 'everywhere';
+    return afterInterruption(job, this.state.runners.get(current.runner)?.worker ?? {}, this.now, rules);
   }
 
   /** An attempt has ended there. Also one that never started counts, because the worker has seen its secrets. */

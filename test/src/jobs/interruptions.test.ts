@@ -98,6 +98,13 @@ it('keeps suspects apart that borrow in the same round', () => {
   expect([jobsAt(1), requested()]).toEqual([[1, 2], 1]);
 });
 
+it('still limits the planned ends on the machines of pools at level 5', () => {
+  const { replica, endMachines } = withJobs([{}], 5);
+  endMachines(5, 'planned');
+  expect(replica.job(1).past).toHaveLength(LIMITS.plannedEnds);
+  expect(replica.job(1).state).toBe('lost');
+});
+
 it('changes nothing below level 4', () => {
   const { replica, endMachines } = withJobs([{}], 3);
   endMachines(5, 'planned');

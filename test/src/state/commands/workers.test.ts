@@ -224,3 +224,22 @@ it('accepts the jobs of a privileged worker for as long as it may be restarting'
   expect(codesOf(replica.local(build(3, 'shop'), submit(4)))).toEqual(['infeasible', 'ok']);
   expect(replica.state.cluster).not.toHaveProperty('restarting');
 });
+
+describe('a job whose workers are stopped as planned, outside the machines of pools', () => {
+  it.each([
+    { level: 4, lifetime: {}, state: 'lost' },
+    { level: 5, lifetime: {}, state: 'queued' },
+    { level: 5, lifetime: { remainingMs: 1000 }, state: 'lost' },
+  ])('is $state after four attempts at level $level, with the lifetime $lifetime', ({ level, lifetime, state }) => {
+    const replica = TestReplica.founded();
+    replica.system({ kind: 'raiseLevel', level });
+    replica.local(poolToken(), submit(1));
+    for (let attempt = 1; attempt <= LIMITS.plannedEnds; attempt += 1) {
+      const worker = credential(attempt).id;
+      replica.system(admit(attempt), connect(worker, lifetime));
+      replica.system(assign(1, attempt, worker), started(1, attempt), about('leaveRunner', worker));
+    }
+    expect(replica.job(1).past).toHaveLength(LIMITS.plannedEnds);
+    expect(replica.job(1).state).toBe(state);
+  });
+});
