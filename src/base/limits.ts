@@ -8,6 +8,8 @@ export const LIMITS = {
   specBytes: 256 * 1024,
   /** One line of a batch. */
   batchLineBytes: 256 * 1024,
+  /** A file of YAML for `quorate batch`, which is read whole. Lines of JSON have no such limit. */
+  batchYamlBytes: 8 * 1024 * 1024,
   /** Jobs in one batch. */
   batchJobs: 1_000_000,
   /** Unread responses of all batches on one node, beyond 2 MiB for each batch. */
@@ -238,7 +240,7 @@ export const LIMITS = {
   testFileBytes: 8 * 1024 * 1024,
   /** The manifest or one dex file of an APK. */
   testApkEntryBytes: 256 * 1024 * 1024,
-  /** A file of a project, other than source code, that is searched for the variables and paths that workers lack. */
+  /** A test script that is read to find out whether it runs CTest. */
   testScannedBytes: 16 * 1024 * 1024,
   /** Test runs that the cluster remembers. Above it, the project with most loses its oldest one. */
   recordedTestRuns: 10_000,
@@ -334,7 +336,7 @@ export const LIMITS = {
   preemptions: 3,
   /** Lost runners that ran one job and did not return. Then the job ends as `lost`, because it may be the cause. */
   runnersLost: 4,
-  /** Started attempts of one job that planned ends stop. Then it ends as `lost`, unless `retry.lostMax` allows more. */
+  /** Started attempts of one job that end with a pool's machine or at a deadline. Then it is `lost`, unless `retry.lostMax` allows more. */
   plannedEnds: 4,
   /** The same for attempts that had not started. */
   plannedEndsUnstarted: 10,

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { parsePoolFile } from '../../node/cli/commands/pools/pool-file.ts';
+import { parseDocuments, textIn } from '../../node/cli/flags/parse-documents.ts';
 import { parseRemote } from '../../node/client/git.ts';
 import * as framed from '../../node/layers/gitlab/runner-api/translation/framed-log.ts';
 import { BEGINNING, readLog, readLogEnd } from '../../node/layers/gitlab/runner-api/translation/log-lines.ts';
@@ -19,6 +20,7 @@ import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { parseAttributes } from '../../src/gitlab/job/file-attributes.ts';
 import { Variables } from '../../src/gitlab/job/variables.ts';
+import { jobSpecSchema } from '../../src/jobs/spec.ts';
 import { requestOf } from '../node/pipelines/plan/planning.ts';
 import { describeParsers, text } from './describe-parsers.ts';
 import { inFiles } from './in-files.ts';
@@ -110,6 +112,11 @@ describeParsers([
     name: 'files of pools',
     samples: ['driver: {kind: local}\nmachine:\n  labels: {a: 1.10}\nmax: 4\n', '{"machine": {"cpu": 2}, "max": 4}'],
     parse: text((file) => parsePoolFile(file, 'pool')),
+  },
+  {
+    name: 'job files',
+    samples: ['command: [sleep, 1]\nlabels: &l {a: 1.10}\nenv: {<<: *l}\n---\nretry: {max: 2}\n'],
+    parse: text((file) => parseDocuments(file, 'job', textIn(jobSpecSchema))),
   },
   {
     name: 'dotenv reports',

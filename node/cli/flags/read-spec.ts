@@ -1,25 +1,36 @@
+import type { z } from 'zod';
 import { isObject } from '../../../src/base/checks.ts';
-import { Rejection } from '../../../src/base/errors.ts';
 import type { LimitName } from '../../../src/base/limits.ts';
-import { parseJson } from '../../../src/base/parse-json.ts';
+import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
 import { nameOf, readText } from '../../client/read-input.ts';
 import { UsageError } from '../../client/usage-error.ts';
 
-/** One job spec as JSON, which the node checks; `-` reads standard input. @throws UsageError */
+/** One job spec in JSON or YAML, which the node checks; `-` reads standard input. @throws UsageError */
 export async function readSpec(context: CommandContext, file: string): Promise<object> {
-  const value = await readJson(context, file, 'specBytes');
-  if (isObject(value)) return value;
-  throw new UsageError(`${nameOf(file)} must contain one job spec`, `to submit several: quorate batch ${file}`);
+  const loadSchema = async () => (await import('../../../src/jobs/spec.ts')).jobSpecSchema;
+  const values = await readDocuments(context, file, 'specBytes', loadSchema);
+  const [value] = values;
+  if (values.length === 1 && isObject(value)) return value;
+  const hasSeveral = values.length > 1 || Array.isArray(value);
+  const next = hasSeveral ? `to submit several: quorate batch ${file}` : 'for example: {"command": ["make", "test"]}';
+  throw new UsageError(`${nameOf(file)} must contain one job spec`, next);
 }
 
-/** Parses a JSON file; `-` reads standard input. @throws UsageError when it is not JSON */
-export async function readJson(context: CommandContext, file: string, limit: LimitName): Promise<unknown> {
+/**
+ * Parses a file of JSON or YAML; `-` reads standard input. JSON loads no package, so that it starts quickly.
+ * @param loadSchema returns the schema that says which values of YAML are text
+ * @throws UsageError when the file is neither
+ */
+export async function readDocuments(
+  context: CommandContext,
+  file: string,
+  limit: LimitName,
+  loadSchema: () => Promise<z.ZodType>,
+): Promise<readonly unknown[]> {
   const text = await readText(file, context.stdin, limit);
-  try {
-    return parseJson(text);
-  } catch (error) {
-    if (!(error instanceof Rejection)) throw error;
-    throw new UsageError(`${nameOf(file)} is not JSON: ${error.message}`);
-  }
+  const json = parseJsonOrNull(text);
+  if (json !== null) return [json];
+  const { parseDocuments, textIn } = await import('./parse-documents.ts');
+  return parseDocuments(text, nameOf(file), textIn(await loadSchema()));
 }

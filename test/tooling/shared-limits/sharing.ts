@@ -54,6 +54,7 @@ export const REMOVING = [
 // oxfmt-ignore
 const SEPARATE = [
   'specBytes', 'batchLineBytes', 'batchJobs', 'batchChunkJobs', 'batchRefLength', 'bodyBytes', 'publicBodyBytes',
+  'batchYamlBytes',
   'blobBytes', 'blobNames', 'batchedBlobBytes', 'blobUploadIdleMs', 'blobCopies', 'treeEntries', 'treeDepth',
   'treeNameBytes', 'treePathBytes', 'treeTargetBytes', 'commandArguments', 'envVariables', 'sandboxTmpBytes', 'countedCpuMilli', 'countedMemoryBytes', 'sandboxSettingsEntries', 'sandboxSettingsFileBytes',
   'workdirBytes', 'workdirPartBytes', 'jobProcessesMax', 'memoryLimitMinBytes', 'outputPatterns',

@@ -149,7 +149,10 @@ export const IDENTITY_PROVIDER = defineCommand({
   subcommands: {
     set: {
       description: 'accept the tokens of a provider, or replace its settings',
-      operands: { ...PROVIDER_OPERANDS, '<FILE>': 'settings and rules in JSON; read from standard input if FILE is -' },
+      operands: {
+        ...PROVIDER_OPERANDS,
+        '<FILE>': 'settings and rules in JSON or YAML; read from standard input if FILE is -',
+      },
       epilog: `
   {
     "issuer": "https://gitlab.example",

@@ -1,15 +1,19 @@
 import type { IdentityProviderView } from '../../../../src/api/views/identity-provider-view.ts';
 import { formatCount } from '../../../../src/api/wording/format.ts';
+import { isObject } from '../../../../src/base/checks.ts';
+import { nameOf } from '../../../client/read-input.ts';
+import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { readJson } from '../../flags/read-spec.ts';
+import { readDocuments } from '../../flags/read-spec.ts';
+import type { CommandContext } from '../../terminal/command-context.ts';
 import { pageResult } from '../../terminal/table.ts';
 import type { IDENTITY_PROVIDER, IDENTITY_TOKEN } from './access-commands.ts';
 
 export const identityProvider: Action<typeof IDENTITY_PROVIDER> = {
   async set(context, { name, file }, options) {
     // The node validates the settings.
-    const body = (await readJson(context, file, 'bodyBytes')) as never;
+    const body = (await readSettings(context, file)) as never;
     const client = connect(context, options);
     const provider = await client.call('PUT /v1/identity-providers/:name', { params: { name }, body });
     const warning =
@@ -34,6 +38,15 @@ export const identityToken: Action<typeof IDENTITY_TOKEN> = async (context, _, {
   const created = await connect(context, options).call('POST /v1/identity-tokens', { body: { audience } });
   return { value: created, text: created.token };
 };
+
+/** @throws UsageError */
+async function readSettings(context: CommandContext, file: string): Promise<object> {
+  const loadSchema = async () =>
+    (await import('../../../../src/api/views/identity-provider-view.ts')).identityProviderSettings;
+  const [settings, ...others] = await readDocuments(context, file, 'bodyBytes', loadSchema);
+  if (isObject(settings) && others.length === 0) return settings;
+  throw new UsageError(`${nameOf(file)} must contain the settings of one identity provider`);
+}
 
 function providerRow({ name, issuer, audience, rules }: IdentityProviderView): readonly string[] {
   const described = rules.map(({ claims, scopes, grants }) => {

@@ -8,7 +8,6 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { readLines } from '../../../../src/client/streams/event-stream.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
 import { nameOf, openInput } from '../../../client/read-input.ts';
-import { UsageError } from '../../../client/usage-error.ts';
 import { awaitedHere } from '../../../client/waiting-job.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
@@ -19,6 +18,7 @@ import { plain } from '../../terminal/plain-text.ts';
 import { Progress } from '../../terminal/progress.ts';
 import { type ErrorReport, printReport } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT } from '../../terminal/result.ts';
+import { batchLines } from './batch-lines.ts';
 import type { BATCH } from './job-commands.ts';
 import { interruptedWait, waitForAll } from './wait.ts';
 
@@ -78,20 +78,21 @@ class BatchSubmission {
 
   async #submit(file: string, signal: AbortSignal): Promise<void> {
     const { quiet, idempotencyKey } = this.#options;
-    const total = await checkTextFile(file);
+    let total = await checkTextFile(file);
     const input = await openInput(file, this.#context.stdin);
     // An interrupt must also end a read that is blocked.
     signal.addEventListener('abort', () => void input.destroy());
     using progress = new Progress(this.#context, { what: 'submitted', total, quiet });
     try {
-      const given = rejectJsonArray(readLines(textLines(input, file), LINE_MAX_CHARACTERS, 'ndjson'), file);
+      const written = readLines(textLines(input, file), LINE_MAX_CHARACTERS, 'ndjson');
+      const given = batchLines(written, file, (specs) => (total = specs));
       // Under a key, another job may repeat the batch, and must send the same lines.
       const isAwaited = this.#options.wait && idempotencyKey === undefined;
       const { awaitedBy } = isAwaited ? await awaitedHere(this.#client, this.#context.env) : {};
       const lines = awaitedBy === undefined ? given : withAwaitedBy(given, awaitedBy);
       for await (const line of this.#client.jobs.submitLines(lines, { ...omitUndefined({ idempotencyKey }), signal })) {
         await this.#printResponse(line, progress);
-        progress.set(this.#answered, { detail: this.#refused === 0 ? '' : `${this.#refused} refused` });
+        progress.set(this.#answered, { total, detail: this.#refused === 0 ? '' : `${this.#refused} refused` });
       }
     } finally {
       input.destroy();
@@ -142,18 +143,6 @@ class BatchSubmission {
     const note = isShown ? `quorate: job ${job.id} ${plain(describeEnd(job))}` : undefined;
     if (isShown || this.#context.format === 'json') progress.clear();
     return this.#context.print({ value: job, note });
-  }
-}
-
-async function* rejectJsonArray(lines: AsyncIterable<string>, file: string): AsyncGenerator<string, void> {
-  let first = true;
-  for await (const line of lines) {
-    if (first && line.trimStart().startsWith('[')) {
-      const next = `convert it to one JSON spec per line: jq -c '.[]' ${file === '-' ? '' : `${file} `}| quorate batch -`;
-      throw new UsageError(`${nameOf(file)} is a JSON array`, next);
-    }
-    first &&= line.trim() === '';
-    yield line;
   }
 }
 

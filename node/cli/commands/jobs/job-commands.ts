@@ -33,7 +33,7 @@ export const SUBMIT = defineCommand({
   flags: {
     ...SPEC_FLAGS,
     ...FILE_FLAGS,
-    '--file <FILE>': 'job spec in JSON, which flags override; read from standard input if FILE is -',
+    '--file <FILE>': 'job spec in JSON or YAML, which flags override; read from standard input if FILE is -',
     '--idempotency-key <KEY>': 'repeated submissions with this key create only one job',
   },
   passThrough: true,
@@ -41,8 +41,10 @@ export const SUBMIT = defineCommand({
 
 export const BATCH = defineCommand({
   name: 'batch',
-  description: 'submit many jobs, one JSON spec per line, and print their IDs',
-  operands: { '<FILE>': 'file with job specs; read from standard input if FILE is -' },
+  description: 'submit many jobs and print their IDs',
+  operands: {
+    '<FILE>': 'job specs as lines of JSON, or as a list or documents of YAML; read from standard input if FILE is -',
+  },
   flags: {
     ...QUIET_FLAG,
     '--idempotency-key <KEY>': 'resubmitting the batch with this key does not duplicate accepted jobs',

@@ -112,7 +112,7 @@ export const SCHEDULE = defineCommand({
         '--job-name <NAME>': 'display name of the jobs',
         ...UNNAMED_SPEC_FLAGS,
         ...FILE_FLAGS,
-        '--file <FILE>': 'job spec in JSON, which flags override; read from standard input if FILE is -',
+        '--file <FILE>': 'job spec in JSON or YAML, which flags override; read from standard input if FILE is -',
         '--paused': 'do not fire until `quorate schedule resume`',
       },
       epilog: `
@@ -137,7 +137,7 @@ export const SCHEDULE = defineCommand({
       flags: {
         ...SCHEDULE_FLAGS,
         ...TIME_FLAGS,
-        '--file <FILE>': 'job spec in JSON; read from standard input if FILE is -',
+        '--file <FILE>': 'job spec in JSON or YAML; read from standard input if FILE is -',
       },
     },
     pause: {

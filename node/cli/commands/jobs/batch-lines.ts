@@ -1,0 +1,62 @@
+import { Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { nameOf } from '../../../client/read-input.ts';
+import { UsageError } from '../../../client/usage-error.ts';
+
+const BLANK_OR_COMMENT = /^\s*(#|$)/;
+/** A directive, the start of a document, an item of a list, or a key. No line of JSON begins like this. */
+const YAML_START = /^\s*(%YAML|---|-|[A-Za-z]+:)(\s|$)/;
+
+/**
+ * Returns the specs of a batch as lines of JSON. Lines that are JSON already are passed on as they arrive, for the node
+ * to judge. YAML is read to its end first.
+ * @param onYaml receives the number of specs, which for YAML differs from the number of lines
+ * @throws UsageError; Rejection `tooLarge`
+ */
+export async function* batchLines(
+  lines: AsyncIterable<string>,
+  file: string,
+  onYaml: (specs: number) => void,
+): AsyncGenerator<string, void> {
+  let format: 'unknown' | 'json' | 'yaml' = 'unknown';
+  const held: string[] = [];
+  let heldBytes = 0;
+  for await (const line of lines) {
+    if (format === 'unknown' && !BLANK_OR_COMMENT.test(line)) {
+      format = formatOf(line, file);
+      if (format === 'json') yield* held.splice(0);
+    }
+    if (format === 'json') {
+      yield line;
+      continue;
+    }
+    held.push(line);
+    heldBytes += Buffer.byteLength(line) + 1;
+    if (heldBytes > LIMITS.batchYamlBytes) refuseLargeYaml(file);
+  }
+  if (format !== 'yaml') return yield* held;
+  const specs = await parseSpecs(`${held.join('\n')}\n`, file);
+  onYaml(specs.length);
+  for (const spec of specs) yield JSON.stringify(spec);
+}
+
+function formatOf(firstLine: string, file: string): 'json' | 'yaml' {
+  if (!firstLine.trimStart().startsWith('[')) return YAML_START.test(firstLine) ? 'yaml' : 'json';
+  const next = `convert it to one JSON spec per line: jq -c '.[]' ${file === '-' ? '' : `${file} `}| quorate batch -`;
+  throw new UsageError(`${nameOf(file)} is a JSON array`, next);
+}
+
+function refuseLargeYaml(file: string): never {
+  const limit = { name: 'batchYamlBytes', value: LIMITS.batchYamlBytes } as const;
+  const message = `${nameOf(file)} has more than ${limit.value} bytes of YAML: write one JSON spec per line instead`;
+  throw new Rejection('tooLarge', message, { limit });
+}
+
+/** Each document is a spec or a list of specs. */
+async function parseSpecs(text: string, file: string): Promise<readonly unknown[]> {
+  const { parseDocuments, textIn } = await import('../../flags/parse-documents.ts');
+  const { batchLineSchema } = await import('../../../../src/jobs/batch-line.ts');
+  const inSpec = textIn(batchLineSchema);
+  const inList = textIn(batchLineSchema.array());
+  return parseDocuments(text, nameOf(file), (value) => (Array.isArray(value) ? inList(value) : inSpec(value))).flat();
+}
