@@ -1,5 +1,5 @@
 import type { BatchOutcome } from './batch-outcome.ts';
-import { failedPatterns, type Member } from './task.ts';
+import { failedPatterns, keepsFailing, type Member } from './task.ts';
 import type { TestResult } from './test.ts';
 import { hasFailure, isWhollyQuarantined, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
@@ -43,11 +43,12 @@ function isQuarantineUnconfirmed({ test, runs, evidence }: Member, rules: Verdic
   return (test.name === null || cases.length > 1) && cases.some(({ verdict }) => verdict === 'quarantined');
 }
 
-/** Whether no attempt has passed and none can omit the failed cases. Each case may still look flaky. */
+/** Whether no attempt has passed, and omitting the failed cases cannot change that. Each case may still look flaky. */
 export function failsInTurns(member: Member, rules: VerdictRules): boolean {
   const { test, runs, evidence } = member;
   if (evidence === 'complete' || runs.length < 2 || !runs.every(hasFailure)) return false;
-  if (failedPatterns(member).length > 0 || isWhollyQuarantined(test, rules)) return false;
+  const mayPassWithoutThem = failedPatterns(member).length > 0 && !keepsFailing(member);
+  if (mayPassWithoutThem || isWhollyQuarantined(test, rules)) return false;
   return judge(test, '', runs, rules).every(({ verdict }) => verdict !== 'quarantined');
 }
 

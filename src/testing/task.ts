@@ -96,7 +96,7 @@ export function besideFailure({ members, runs }: Task): readonly Member[] {
 }
 
 /** Leaving out its failed cases has not helped, as when their names differ in each process. */
-function keepsFailing({ omitted }: Member): boolean {
+export function keepsFailing({ omitted }: Member): boolean {
   return omitted.length >= MAX_OMISSIONS;
 }
 

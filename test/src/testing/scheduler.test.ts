@@ -73,6 +73,17 @@ it.each([
   expect(play('a', { retries: 2 }, run)).toMatchObject({ log: '0a 1a 0a', conclusion });
 });
 
+it('fails a test in which another case fails in each process, whichever are omitted', () => {
+  const run = (_: string, batch: number): BatchOutcome => {
+    const cases = Array.from('stuvwxyz0123', (name, at) => ({
+      ...one(name, at === batch ? 'failed' : 'passed'),
+      pattern: name,
+    }));
+    return { end: 'exited', hasFailed: true, mayHideError: true, results: new Map([['a', { ms: 1, cases }]]) };
+  };
+  expect(play('a', { retries: 2 }, run).conclusion).toBe('failed');
+});
+
 it('looks for no hidden error in a batch without a failure', () => {
   expect(play('ab', {}, (ids, batch) => ({ ...exited(ids), mayHideError: batch < 3 })).log).toBe('0ab');
 });
