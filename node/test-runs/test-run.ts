@@ -288,9 +288,12 @@ function checkLostTests(run: TestRun, scheduler: Scheduler, history: SuiteHistor
   if (report.cases.some(({ verdict }) => verdict === 'notRun')) return false;
   // The history has the names with their secrets masked.
   const cases = report.cases.map((one) => maskNames(one, run.secrets));
-  const lost = findLostTests(history?.casesOfLastRun(selectionOf(run)) ?? [], { ...report, cases });
-  for (const text of describeLostTests(lost)) run.dependencies.onEvent({ kind: 'notice', text });
-  const excess = checkSkipLimit(cases, lost, run.settings.maxSkipped ?? Infinity);
+  const last = history?.lastRun(selectionOf(run)) ?? { cases: [], branch: 'own' };
+  const lost = findLostTests(last.cases, { ...report, cases });
+  for (const text of describeLostTests(lost, last.branch)) run.dependencies.onEvent({ kind: 'notice', text });
+  // Another branch may have gained its tests after this one was created.
+  const counted = last.branch === 'own' ? lost : { ...lost, gone: [] };
+  const excess = checkSkipLimit(cases, counted, run.settings.maxSkipped ?? Infinity);
   if (excess !== null) scheduler.fail({ pool: report.tests[0]?.pool ?? '' }, excess);
   return excess === null;
 }

@@ -16,10 +16,16 @@ type Results = Pick<RunReport, 'startedAt' | 'cases' | 'tests'>;
 export interface SuiteHistory {
   /** For a test that this branch has not run, those of the default or the most recent branch. */
   readonly samplesOf: History;
-  /** The cases that ran in the last run with this selection: on this branch, or else on the one that `samplesOf` uses. */
-  casesOfLastRun(selection: string): readonly CaseName[];
+  /** The last run with this selection: on this branch, or else on the one that `samplesOf` uses. */
+  lastRun(selection: string): LastRun;
   /** @param selection absent if later runs must not be compared with this one */
   record(report: Results, selection?: string): Promise<void>;
+}
+
+export interface LastRun {
+  /** The cases that it has not skipped. Empty if there is no such run. */
+  readonly cases: readonly CaseName[];
+  readonly branch: 'own' | 'other';
 }
 
 export interface HistoryLocation extends SuiteIdentity {
@@ -33,7 +39,7 @@ interface HistoryDependencies {
   readonly onEvent: TestRunListener;
 }
 
-/** The history does not decide the result of a run, so failures to read or write it are only reported as events. */
+/** A run does not need its history, so failures to read or write it are only reported as events. */
 export async function openHistory(
   { client, env, onEvent }: HistoryDependencies,
   place: HistoryLocation,
@@ -52,7 +58,12 @@ export async function openHistory(
       const samples = own?.samplesOf(test) ?? [];
       return samples.length > 0 ? samples : (fallback?.samplesOf(test) ?? []);
     },
-    casesOfLastRun: (selection) => own?.casesOfLastRun(selection) ?? fallback?.casesOfLastRun(selection) ?? [],
+    lastRun(selection) {
+      const cases = own?.casesOfLastRun(selection) ?? null;
+      return cases === null
+        ? { cases: fallback?.casesOfLastRun(selection) ?? [], branch: 'other' }
+        : { cases, branch: 'own' };
+    },
     record: (results, selection) =>
       stored.append(segmentOfReport(results, selection)).catch((error: unknown) => report('write', error)),
   };

@@ -34,11 +34,12 @@ export function findLostTests(ranBefore: readonly CaseName[], { cases, tests }: 
 }
 
 /** One notice for each kind of loss. */
-export function describeLostTests({ skipped, gone }: LostTests): readonly string[] {
+export function describeLostTests({ skipped, gone }: LostTests, lastBranch: 'own' | 'other'): readonly string[] {
+  const when = lastBranch === 'own' ? 'last time' : 'on another branch';
   const describe = (titles: readonly string[], state: string): readonly string[] => {
     if (titles.length === 0) return [];
     const verb = titles.length === 1 ? 'is' : 'are';
-    return [`${formatCount(titles.length, 'test')} that ran last time ${verb} now ${state}: ${nameSome(titles)}`];
+    return [`${formatCount(titles.length, 'test')} that ran ${when} ${verb} now ${state}: ${nameSome(titles)}`];
   };
   return [...describe(skipped, 'skipped'), ...describe(gone, 'gone')];
 }

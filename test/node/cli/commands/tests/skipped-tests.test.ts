@@ -44,11 +44,12 @@ describe('quorate test after an earlier run', () => {
     expect(report().notices).toBeUndefined();
   });
 
-  it('compares a new branch with the default branch', async () => {
-    const { run, report } = await shellSuite({ a: NEEDS_DATABASE }, {});
+  it('compares a new branch with the default branch, whose further tests do not count for the limit', async () => {
+    const { run, project, report } = await shellSuite({ a: ':', b: ':' }, {});
     await run('--branch', 'main');
-    await run('--branch', 'feature', ...WITHOUT_DATABASE);
-    expect(report().notices).toEqual([expect.stringContaining('2 tests that ran last time are now skipped')]);
+    rmSync(join(project.path, 't/b'));
+    expect((await run('--branch', 'feature', '--max-skipped', '0')).code).toBe(0);
+    expect(report().notices).toEqual(['1 test that ran on another branch is now gone: b#b']);
   });
 
   it('compares only runs with the same filters', async () => {
