@@ -48,10 +48,13 @@ export class ExecutionFilter {
   /** Whether the results of an execution count. @param all the executions of its batch */
   counts(one: Execution, all: readonly Execution[]): boolean {
     const matches = (pattern: RegExp): boolean => pattern.test(idOf(one));
-    if (this.isUndecided(one.className) && !this.#filters.some(matches)) return false;
-    // Only a class with several executions has them in its ids. Otherwise `test` would exclude all in `a@default-test`.
     const isRepeated = (): boolean =>
       all.some(({ className, execution }) => className === one.className && execution !== one.execution);
+    if (this.isUndecided(one.className) && !this.#filters.some(matches)) {
+      // A filter for classes may have selected a suite class, whose members are reported under their own names.
+      return this.#filters.some(({ source }) => !ABOUT_EXECUTION.test(source)) && !isRepeated();
+    }
+    // Only a class with several executions has them in its ids. Otherwise `test` would exclude all in `a@default-test`.
     return !(this.#exclusions.some(matches) && isRepeated());
   }
 }

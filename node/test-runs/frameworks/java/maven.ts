@@ -23,7 +23,7 @@ const UNDIVIDED_SETTING =
   /(?:testng|suiteXmlFiles|dependenciesToScan|(?:failOnFlakeCount|skipAfterFailureCount)(?=[>=][^0\s])|(?:failIfNoTests|testFailureIgnore|maven\.test\.failure\.ignore)(?=[>=]true| ))/;
 
 /** These ask only that some test runs. A single batch can check that, and then filters and the quarantine still apply. */
-const NEEDS_ANY_TEST = /(?<=^|\s)-Dtest=\S*|failIfNoTests/g;
+const NEEDS_ANY_TEST = /(?<=^|\s)-Dtest=\S*|failIfNoTests(?=[>=]true|\s|$)/g;
 
 const CLASS_START = /^(?:\[INFO\] )?Running (?<name>[^\s(]+)$/;
 /** Surefire before 2.19 does not name the class. */

@@ -47,9 +47,7 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     Mojo mojo = event.getMojo();
     try {
       if (isSet(mojo, "disableXmlReport")) set(mojo, "disableXmlReport", false);
-      // With these two parameters, the exit code says more than the reports do.
-      if (Files.exists(selection.resolveSibling("continue")) && !isSet(mojo, "failOnFlakeCount")
-          && !isSet(mojo, "skipAfterFailureCount")) set(mojo, "testFailureIgnore", true);
+      if (Files.exists(selection.resolveSibling("continue")) && mayIgnoreFailures(mojo)) set(mojo, "testFailureIgnore", true);
       if (Files.exists(selection) && isDivisible(mojo, goalsAfter(event))) select(event);
       else {
         observed.put(event.getProject(), event);
@@ -58,6 +56,11 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     } catch (IOException | IllegalAccessException error) {
       throw new MojoExecutionException("Quorate cannot observe the tests: " + error, error);
     }
+  }
+
+  /** Failsafe leaves failures to a later goal. With the two limits, the exit code says more than the reports do. */
+  static boolean mayIgnoreFailures(Mojo mojo) {
+    return fieldOf(mojo, "testFailureIgnore") != null && !isSet(mojo, "failOnFlakeCount") && !isSet(mojo, "skipAfterFailureCount");
   }
 
   List<String> goalsAfter(MojoExecutionEvent event) {

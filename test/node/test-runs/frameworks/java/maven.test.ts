@@ -159,6 +159,17 @@ test.each([
   expect(tests.map(({ unit }) => unit)).toEqual(Array(3).fill('all classes'));
 });
 
+test('divides a filtered build that turns failIfNoTests off', async () => {
+  const { tests } = await open('<failIfNoTests>false</failIfNoTests>', true);
+  expect(tests.filter(({ unit }) => unit !== undefined)).toEqual([]);
+});
+
+test('counts the members of a selected suite class although another filter names an execution', async () => {
+  const { maven, tests } = await open('', true, [], ['B$', '@other']);
+  const files = { 'selected-1-a@first/TEST-p.A.xml': FAILED_HOOK };
+  expect(casesOf(await maven.readResults(tests, await recorded(0, files)))).toEqual(['p.A#p.A failed']);
+});
+
 test('passes without cases only if the build has run', async () => {
   const { maven, tests } = await open();
   expect(maven.configured?.()).toEqual({});
