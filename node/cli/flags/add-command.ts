@@ -59,7 +59,11 @@ function addLeaf(
   addFlags(command, { ...(leaf.connectionFlags !== false && CONNECTION_FLAGS), ...leaf.flags });
   command.action(async () => {
     // Only the arguments of the program still contain a `--` that precedes the operands.
-    if (leaf.asksForHelp?.(command.args) === true && !program.args.includes('--')) command.help();
+    if (leaf.asksForHelp?.(command.args) === true && !program.args.includes('--')) {
+      // `command.help()` would end with the exit code that the process has so far.
+      command.outputHelp();
+      return onEnd(EXIT.done);
+    }
     const { action, name } = await load();
     const options = { ...program.opts(), ...optionsOf(command) };
     const own = actionContext(context, options['json'] === true ? 'json' : 'text');

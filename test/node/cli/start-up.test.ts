@@ -53,6 +53,10 @@ describe('the help', () => {
     expect([...packagesIn(files)]).toEqual(['commander']);
     expect(ownFilesOutside(files, PARSER)).toEqual([]);
   });
+
+  it('ends the program with 0 also after a word of a test command', async () => {
+    expect(ownFilesOutside(await loadedBy(['test', 'flaky', '--help']), PARSER)).toEqual([]);
+  });
 });
 
 describe('a client command', () => {

@@ -6,7 +6,6 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { HOLD, holderOf, untilRunning } from '../../../client/held-job.ts';
 import { describeEnd, exitCodeOfJob } from '../../../client/job-exit.ts';
 import { awaitedJobs } from '../../../client/watch-waits.ts';
-import type { CommandContext } from '../../terminal/command-context.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
@@ -77,8 +76,8 @@ export async function runInteractive(
   });
 }
 
-function reportEnd({ stderr }: CommandContext, job: JobView): Promise<void> {
-  return stderr.line(`quorate: job ${job.id} ${plain(describeEnd(job))}`);
+function reportEnd({ print }: ActionContext, job: JobView): Promise<void> {
+  return print({ note: `quorate: job ${job.id} ${plain(describeEnd(job))}` });
 }
 
 function titleOf({ image, command }: JobSpec): string {
