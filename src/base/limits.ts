@@ -336,7 +336,7 @@ export const LIMITS = {
   preemptions: 3,
   /** Lost runners that ran one job and did not return. Then the job ends as `lost`, because it may be the cause. */
   runnersLost: 4,
-  /** Started attempts of one job that end with a pool's machine or at a deadline. Then it is `lost`, unless `retry.lostMax` allows more. */
+  /** Started attempts of one job that planned ends stop. If the last was in a pool or at a deadline, the job is `lost`, unless `retry.lostMax` allows more. */
   plannedEnds: 4,
   /** The same for attempts that had not started. */
   plannedEndsUnstarted: 10,
