@@ -77,6 +77,7 @@ function searchSteps(): readonly Step[] {
 
 function stepsNamed(name: string): readonly Step[] {
   if (name === 'system') return SYSTEM;
+  if (name === 'extra') return extraSteps([]);
   if (name === 'search') return searchSteps();
   return [...CORE, ...SYSTEM, ...extraSteps([])].filter((step) => step.name === name);
 }
@@ -85,7 +86,8 @@ function stepsNamed(name: string): readonly Step[] {
 function chooseSteps(args: readonly string[]): readonly (readonly Step[])[] {
   const [first, ...rest] = args;
   if (first === undefined) return [CORE];
-  return first === 'extra' ? [extraSteps(rest)] : args.map(stepsNamed);
+  if (first !== 'extra' || rest.length === 0) return args.map(stepsNamed);
+  return rest.some((path) => extraSteps([path]).length === 0) ? [[]] : [extraSteps(rest)];
 }
 
 /** @returns the exit code */
