@@ -28,7 +28,7 @@ import { maskNames, maskReport } from './record/mask-results.ts';
 import { asNote } from './record/results-builder.ts';
 import { type RunEnd, RunRecorder } from './record/run-recorder.ts';
 import { clearReports, type ReportTargets, writeReports } from './reports/write-reports.ts';
-import { failedAttempts, nameSome, plainAttemptText } from './results/describe-case.ts';
+import { failedAttempts, nameSome, plainAttemptText, skipReason } from './results/describe-case.ts';
 import { checkSkipLimit, describeLostTests, findLostTests } from './results/lost-tests.ts';
 import { shortestPossibleMs, type RunReport, type TestRunListener } from './results/run-report.ts';
 import { readQuarantine } from './settings/quarantine.ts';
@@ -255,7 +255,8 @@ async function execute(
   const failures = report.cases
     .filter(({ verdict }) => verdict === 'failed')
     .map((one) => plainAttemptText(failedAttempts(one)[0]).details);
-  notify(hintsFor(project, files, failures.join('\n')));
+  const skips = report.cases.filter(({ verdict }) => verdict === 'skipped').map(skipReason);
+  notify(hintsFor(project, files, [...failures, ...skips].join('\n')));
   const results: RunReport = {
     suite,
     branch,

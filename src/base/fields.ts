@@ -48,7 +48,7 @@ export const identifier = z
   .string()
   .regex(/^[A-Za-z0-9][A-Za-z0-9._/-]{0,127}$/, 'must be a name of letters, digits and ._/-');
 
-const NOT_A_TIME = 'must be a time with an offset, such as 2030-01-31T08:00:00Z or "2030-01-31 09:00 +0100"';
+const NOT_A_TIME = 'must be a valid time with an offset, such as 2030-01-31T08:00:00Z or "2030-01-31 09:00 +0100"';
 
 /** A time that a person may have typed. The result has the form of RFC 3339, so every version can read it. */
 export const givenTime = z

@@ -201,7 +201,7 @@ export const jobSpecSchema = z.strictObject({
     .optional()
     .describe('A duration of at most `1h`: the time between TERM and KILL when it is cancelled. Default: `5s`.'),
   queueTimeout: timeLimit.optional().describe('A duration: how long it may wait in the queue before it is `expired`.'),
-  notBefore: givenTime.optional().describe('It is not queued before this time, in RFC 3339 format.'),
+  notBefore: givenTime.optional().describe('It is not queued before this time, which needs an offset.'),
   dependsOn: z
     .array(dependencySchema)
     .max(LIMITS.dependencies)

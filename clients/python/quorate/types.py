@@ -182,7 +182,7 @@ class JobSpec(TypedDict, total=False):
     queueTimeout: str
     """A duration: how long it may wait in the queue before it is `expired`."""
     notBefore: str
-    """It is not queued before this time, in RFC 3339 format."""
+    """It is not queued before this time, which needs an offset."""
     dependsOn: list[Dependency]
     """Jobs that have to be final first. If one of them ends in another state than `on` asks for, this job is cancelled."""
     group: str
@@ -286,7 +286,7 @@ class BatchJobSpec(_BatchJobSpec, total=False):
     queueTimeout: str
     """A duration: how long it may wait in the queue before it is `expired`."""
     notBefore: str
-    """It is not queued before this time, in RFC 3339 format."""
+    """It is not queued before this time, which needs an offset."""
     dependsOn: list[BatchDependency]
     group: str
     """The id of an open group."""
@@ -404,7 +404,7 @@ class SubmittedJobSpec(_SubmittedJobSpec, total=False):
     queueTimeout: str
     """A duration: how long it may wait in the queue before it is `expired`."""
     notBefore: str
-    """It is not queued before this time, in RFC 3339 format."""
+    """It is not queued before this time, which needs an offset."""
     dependsOn: list[Dependency]
     """Jobs that have to be final first. If one of them ends in another state than `on` asks for, this job is cancelled."""
     group: str

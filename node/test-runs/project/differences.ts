@@ -6,6 +6,7 @@ import { mayUse, uses } from './languages.ts';
 import { foldersFrom, isMissing } from './places.ts';
 import type { ProjectFiles, ProjectRequest } from './project-files.ts';
 import { environmentsInUse } from './python-environments.ts';
+import { withheldVariables } from './withheld.ts';
 
 /** Notices on how workers differ from the user's shell. None of them affects the result of a run. */
 
@@ -48,13 +49,22 @@ function uploadNotices({ framework, workers }: ProjectRequest, files: ProjectFil
   return about(sent, (list) => `uploading what git ignores: ${list}`);
 }
 
-/** What a failure reports as missing, and this machine has. @param output what the failed tests or steps have printed */
-export function hintsFor({ env, site }: ProjectRequest, files: ProjectFiles, output: string): readonly string[] {
+/**
+ * What the output names, and only this machine has.
+ * @param output what failed tests or steps have printed, and the reasons of skips
+ */
+export function hintsFor(request: ProjectRequest, files: ProjectFiles, output: string): readonly string[] {
+  const { env, site } = request;
+  const isNamed = (variable: string): boolean => new RegExp(`\\b${variable}\\b`).test(output);
   const lines = output.split('\n').filter((line) => /no such file|not found/i.test(line));
   const programs =
     site === 'local' ? [] : lines.flatMap((line) => /([\w.+-]{1,64}): (?:command )?not found/.exec(line)?.[1] ?? []);
   const here = (env['PATH'] ?? '').split(delimiter);
   return [
+    ...about(
+      withheldVariables({ ...request, files }).filter(isNamed),
+      (list) => `the output names ${list}, which only your shell has; add --env NAME or --secret NAME`,
+    ),
     ...about(
       rebuiltPaths(files).filter((path) => lines.some((line) => line.includes(`${path}/`))),
       (list) => `workers do not get ${list} without --include PATH`,

@@ -32,7 +32,8 @@ export function describeWithheld(request: WithheldRequest, linksLeadingOut: read
   return parts.length === 0 ? null : `workers do not get ${parts.join(', or ')}`;
 }
 
-function withheldVariables({ site, env, workers, files }: WithheldRequest): readonly string[] {
+/** The names of the variables that the user's shell has and workers lack. */
+export function withheldVariables({ site, env, workers, files }: WithheldRequest): readonly string[] {
   if (site === 'local' || !files.usesShell) return [];
   const passed = [...Object.keys(files.env), ...files.unlisted.names, ...(workers.secrets ?? [])];
   const isCertificate = (name: string): boolean => certificateExports({ [name]: env[name] }).length > 0;

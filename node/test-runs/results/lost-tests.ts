@@ -53,7 +53,7 @@ export function checkSkipLimit(cases: readonly CaseReport[], { gone, added }: Lo
   const fewer = Math.max(gone.length - added, 0);
   if (skipped + fewer <= limit) return null;
   const facts = [`${formatCount(skipped, 'test')} skipped`];
-  if (fewer > 0) facts.push(`${fewer} fewer than last time`);
+  if (fewer > 0) facts.push(`${fewer} gone without replacement`);
   const next = fewer > 0 ? '; if tests were removed on purpose, run once with a higher limit' : '';
   return `${facts.join(' and ')}, but --max-skipped allows ${limit}${next}`;
 }

@@ -24,7 +24,9 @@ describe('the time `notBefore`', () => {
   it.each(['2030-01-31 09:00:00', '2030-01-31', '2030-01-31 09:00 CST', '2030-02-30 09:00Z', '2030-01-31 09:00+2500'])(
     'refuses %s, and shows a valid form',
     (notBefore) => {
-      expect(() => checkJobSpec({ command: ['x'], notBefore })).toThrow('notBefore: must be a time with an offset');
+      expect(() => checkJobSpec({ command: ['x'], notBefore })).toThrow(
+        'notBefore: must be a valid time with an offset',
+      );
     },
   );
 });

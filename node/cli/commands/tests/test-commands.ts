@@ -95,8 +95,8 @@ export const TEST = defineCommand({
   quorate test --list 'ls t/*.sh' -- sh {test}
   quorate test --file Marathonfile
 
-Exit codes: 0 passed, 1 tests failed or too many were skipped, 3 tests could not run because workers failed,
-5 there are no tests, 130 the run was interrupted or cancelled.`,
+Exit codes: 0 passed, 1 tests failed or too many were skipped, 2 wrong usage, 3 tests could not run because workers failed,
+4 the cluster refused the run, 5 there are no tests, 130 the run was interrupted or cancelled.`,
 });
 
 const HISTORY_FLAGS = defineFlags({

@@ -256,6 +256,14 @@ describe('a worker on a cluster', () => {
     expect((await open('', { workers: { include: ['deploy'] } })).paths).toContain('project/deploy/server.pem');
   });
 
+  it('names a withheld variable that occurs in the output of a failure', async () => {
+    const { open } = await machineWith({ a: '' });
+    const { request, files } = await open('', { env: { STRIPE: 'a', STRIPE_KEY: 'b', CI: '1' } });
+    expect(hintsFor(request, files, "KeyError: 'STRIPE_KEY' in CI")).toEqual([
+      'the output names STRIPE_KEY, which only your shell has; add --env NAME or --secret NAME',
+    ]);
+  });
+
   it('gets a large ignored path only on request', async () => {
     const { top, open } = await machineWith({ '.gitignore': '.data', '.data/a': '', '.data/b': '' });
     truncateSync(join(top, '.data/a'), LIMITS.testIgnoredBytes + 1);

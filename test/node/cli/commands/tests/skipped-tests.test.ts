@@ -64,7 +64,7 @@ describe('quorate test after an earlier run', () => {
     await run();
     rmSync(join(project.path, 't/b'));
     const first = await run('--max-skipped', '0');
-    expect(first).toMatchObject({ code: 1, stdout: expect.stringContaining('1 fewer than last time') });
+    expect(first).toMatchObject({ code: 1, stdout: expect.stringContaining('1 gone without replacement') });
     expect((await run('--max-skipped', '0')).code).toBe(1);
     expect((await run('--max-skipped', '1')).code).toBe(0);
     expect((await run('--max-skipped', '0')).code).toBe(0);
