@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 from datetime import datetime, timezone
-from functools import cached_property
+from functools import cached_property, partial
 
 from harness.command_line import CommandLine
 from harness.gitlab import CONNECTION_TOKEN, GitlabRunner, GitlabServer
@@ -163,8 +163,9 @@ class Access(Workload):
         api = self.cluster.api()
         self.notes["hosted"] = self.start_hosted_job(queue=AWAY, project=AWAY)
         self.runner().send_log(self.notes["hosted"], self.HOSTED_LOG[0])
-        api.call("PUT", f"/v1/queues/{AWAY}", {"paused": True})
-        self.gitlab.add_job(2, "echo received $((6 * 7))")
+        # Since 0.4.0, a node asks for no job while the queue is paused.
+        pause = partial(api.call, "PUT", f"/v1/queues/{AWAY}", {"paused": True})
+        self.gitlab.add_job(2, "echo received $((6 * 7))", on_request=pause)
         wait_until("the job of the GitLab server", lambda: api.all(f"/v1/jobs?queue={AWAY}&state=queued"))
         self.notes["auditUntil"] = datetime.now(timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 

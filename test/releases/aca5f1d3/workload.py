@@ -161,6 +161,8 @@ class Machines(Workload):
         self.notes["worker"] = self.run_in("static", "mkdir -p cache; echo on a worker > cache/file")
         worker.stop()
         worker.kill()
+        # The explanations of waiting jobs would otherwise change during a check.
+        wait_until("the loss of the worker", lambda: api.all("/v1/runners?pool=static")[0]["state"] == "lost")
 
         pool = {"driver": {"kind": "command", "engine": "stored", "parameters": {"size": "s"}}, "max": 1}
         pool |= {"machine": {"cpu": 1, "memory": "1GiB"}, "startTimeout": "1d"}

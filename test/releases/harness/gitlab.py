@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from .api import Api
@@ -48,13 +48,15 @@ class GitlabServer:
 
     def __init__(self) -> None:
         self.url = ""
-        self.pending: list[Json] = []
+        self.pending: list[tuple[Json, Callable[[], object]]] = []
         self.logs: dict[int, bytes] = {}
         self.states: dict[int, str] = {}
 
-    def add_job(self, number: int, script: str) -> None:
+    def add_job(self, number: int, script: str, on_request: Callable[[], object] = lambda: None) -> None:
+        """`on_request` is called when a node has asked for the job, and before it receives it."""
         step = {"name": "script", "script": [script], "when": "on_success", "allow_failure": False}
-        self.pending.append({"id": number, "token": f"job-token-{number}", "job_info": {"name": "ci"}, "steps": [step]})
+        job = {"id": number, "token": f"job-token-{number}", "job_info": {"name": "ci"}, "steps": [step]}
+        self.pending.append((job, on_request))
 
     def outcome(self, number: int) -> tuple[str, str]:
         """Waits for the end of a job, and returns its state and its log."""
@@ -95,7 +97,9 @@ class GitlabServer:
             return 403, {}, b""
         if subject == "request":
             with contextlib.suppress(IndexError):
-                return 201, {"content-type": "application/json"}, json.dumps(self.pending.pop(0)).encode()
+                job, on_request = self.pending.pop(0)
+                on_request()
+                return 201, {"content-type": "application/json"}, json.dumps(job).encode()
             return 204, {}, b""
         if not subject.isdigit():
             return 200, {"content-type": "application/json"}, b"{}"
