@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
-import RELEASES from '../../releases/releases.json' with { type: 'json' };
+import { LAST_RELEASE } from '../../releases/releases.ts';
 import { expectStatus, type NodeApi } from '../../support/nodes/node-api.ts';
 import { NodeProcess } from '../../support/nodes/node-process.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
@@ -27,10 +27,9 @@ interface Recorded {
 
 const FOLDER = join(import.meta.dirname, '../../releases');
 const ANY_PORTS = ['--http', '127.0.0.1:0', '--p2p', '127.0.0.1:0', '--grpc', '127.0.0.1:0'];
-const release = RELEASES.at(-1)!;
 
-it(`opens the data folder of version ${release.version} without loss, raises its level and continues its work`, async () => {
-  const expected = await readFile(join(FOLDER, release.commit, 'expected.json'), 'utf8');
+it(`opens the data folder of version ${LAST_RELEASE.version} without loss, raises its level and continues its work`, async () => {
+  const expected = await readFile(join(FOLDER, LAST_RELEASE.commit, 'expected.json'), 'utf8');
   const recorded = (JSON.parse(expected) as { one: Recorded }).one;
   const { api } = await startOnRecordedData(recorded.stoppedAt);
   await expectOutputs(api, recorded.away);
@@ -42,7 +41,7 @@ it(`opens the data folder of version ${release.version} without loss, raises its
   expect(reads.length).toBeGreaterThan(100);
   await expectReads(api, reads);
 
-  expect(await api.cluster()).toMatchObject({ level: release.level });
+  expect(await api.cluster()).toMatchObject({ level: LAST_RELEASE.level });
   await expect.poll(async () => (await api.http.post('/v1/cluster/upgrade', {})).status).toBe(200);
   expect(await api.cluster()).toMatchObject({ level: LATEST_LEVEL, upgrade: null });
   await expectReads(api, reads);
@@ -65,7 +64,7 @@ async function startOnRecordedData(stoppedAt: number): Promise<NodeProcess> {
     node.destroy();
     await folder.remove();
   });
-  const input = gunzipSync(await readFile(join(FOLDER, release.commit, 'data.tar.gz')));
+  const input = gunzipSync(await readFile(join(FOLDER, LAST_RELEASE.commit, 'data.tar.gz')));
   execFileSync('tar', ['-xf', '-', '-C', folder.path, 'one'], { input });
   await rename(join(folder.path, 'one'), node.dataDir);
   // It names the ports and processes of the recording.
