@@ -18,7 +18,7 @@ interface ImageConfig {
   readonly Cmd: readonly string[];
 }
 
-it('the image starts a node that runs jobs as an unprivileged user', needs('buildah'), async () => {
+it('the image starts a node that runs jobs as an unprivileged user', needs('buildah', 'baseImage'), async () => {
   const temp = await makeTempFolder('image');
   onTestFinished(() => temp.remove());
   const env = cleanEnvironment({ BUILDAH_ISOLATION: 'chroot' });

@@ -125,6 +125,10 @@ export const REQUIREMENTS = {
   nox: python('nox', 'nox==2026.12.24'),
 
   // Only tests of the tier `extra` may need these.
+  baseImage: {
+    probe: 'buildah inspect --type image docker.io/library/node:26-trixie-slim',
+    also: 'the base of the Dockerfile: buildah pull docker.io/library/node:26-trixie-slim',
+  },
   docker: { probe: `${IS_ROOT} && ${has('docker dockerd')}`, also: 'root and a Docker engine' },
   gradle: { probe: has('gradle'), also: 'Gradle' },
   netem: { probe: IN_NETWORK('tc qdisc add dev lo root netem delay 1ms'), also: 'root, and a kernel with netem' },
