@@ -96,7 +96,11 @@ describe('scripts/test', () => {
 describe('the tiers', () => {
   it('have every test file exactly once', () => {
     const { core, system, extra, engines, machines } = findTiers();
-    const assigned = [...[core, system, extra].flatMap(({ unit, clusters }) => [unit, clusters]), engines, machines].flat();
+    const assigned = [
+      ...[core, system, extra].flatMap(({ unit, clusters }) => [unit, clusters]),
+      engines,
+      machines,
+    ].flat();
     const all = globSync('**/*.{test,spec}.{ts,tsx}', { cwd: ROOT, exclude: ['**/node_modules', 'dist'] });
     expect(assigned.toSorted()).toEqual(all.toSorted());
   });

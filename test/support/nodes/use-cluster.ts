@@ -24,6 +24,7 @@ export function useCluster(options: ClusterOptions): () => TestCluster {
 }
 
 /** The clusters of this process by their size. They end with the process. */
+// oxlint-disable-next-line no-empty-pattern -- Vitest reads the names of other fixtures from this pattern.
 const withClusters = test.extend('clusters', { scope: 'worker' }, ({}, { onCleanup }) => {
   const clusters = new Map<number, TestCluster>();
   onCleanup(async () => {
