@@ -17,18 +17,16 @@ const CORE_CLUSTERS = [
 /** Each takes about five seconds or more: they start many processes, connect real networks or search for rare cases. */
 const SLOW_UNIT = [
   'test/{differential,releases}/**',
-  'test/**/{chaos,histories,mutant,mutants,promises}.test.ts',
+  'test/raft/chaos.test.ts',
   'test/node/backups/engine/make-backup.test.ts',
   'test/node/blobs/{cluster.test.ts,trees/input-files.test.ts}',
-  'test/node/cli/{json,nodes,commands/doctor/doctor,commands/pipelines/pipeline}.test.ts',
-  'test/node/pipelines/project/job-trees.test.ts',
-  'test/node/runner/{jobs,survival,exec/exec,folders/spare-folders,output/job-output}.test.ts',
+  'test/node/cli/{json,commands/doctor/doctor,commands/pipelines/pipeline}.test.ts',
+  'test/node/runner/{jobs,exec/exec,output/job-output}.test.ts',
   'test/node/server/{http/roles,http/security,http/batch/batch,leader/schedule-timer}.test.ts',
-  'test/node/server/{p2p/full-mesh,p2p/reconnect,storage/*.model,storage/crash-bytes,storage/log-damage}.test.ts',
+  'test/node/server/{p2p/full-mesh,storage/log-store.model,storage/crash-bytes,storage/log-damage}.test.ts',
   'test/node/test-runs/{frameworks,workers}/**',
   'test/node/worker/{files/install-command-line,logs/log-reader,remote/files}.test.ts',
-  'test/parsers/{gitlab-formats,test-reports}.test.ts',
-  'test/sim/{find-mistakes,simulation,scheduling/scheduling}.test.ts',
+  'test/sim/{simulation,scheduling/scheduling}.test.ts',
   'test/src/{scheduling/place,scheduling/preemption,state/access/token-rights,state/jobs/key-memory}.test.ts',
 ];
 
@@ -41,16 +39,22 @@ const EXTRA = [
   'test/e2e/bazel/build-events.test.ts',
   'test/e2e/clients/{client-map,pipeline-driver,top}.test.ts',
   'test/e2e/cluster/{backup-schedule,damaged-log,drained-worker,fleet,member-away,membership}.test.ts',
-  'test/e2e/cluster/{node-restart,recover,rotate-key,start-refusals}.test.ts',
-  'test/e2e/jobs/{events,fan-out,outlives,schedules}.test.ts',
+  'test/e2e/cluster/{join,machine-lost,node-restart,recover,rotate-key,start-refusals}.test.ts',
+  'test/e2e/jobs/{blobs,events,fan-out,outlives,schedules}.test.ts',
+  'test/node/{runner/survival,server/p2p/reconnect}.test.ts',
   // These are further variants of a part.
   'test/differential/*/!(main).test.ts',
-  'test/e2e/clients/{android-in-ci-jobs,client-browser,tests-in-ci-jobs}.test.ts',
-  'test/e2e/console/names.test.ts',
-  'test/e2e/gitlab/privileged.test.ts',
+  'test/e2e/clients/{android-in-ci-jobs,client-browser,client-package,tests-in-ci-jobs}.test.ts',
+  'test/e2e/cluster/{full-backup,upgrade-to-next}.test.ts',
+  'test/e2e/console/{console,names}.test.ts',
   'test/e2e/installation/{dev,image-addresses,image-without-root,kubernetes}.test.ts',
   'test/e2e/jobs/{behind-others,compile,job-surroundings,preemption}.test.ts',
   'test/e2e/pools/{guides,local-sandboxes,slurm}.test.ts',
+  'test/node/{cli/nodes,pipelines/project/job-trees,runner/adb/adb-in-jobs,runner/folders/spare-folders}.test.ts',
+  'test/node/test-runs/frameworks/android/adb-scripts.test.ts',
+  // These search long for rare cases.
+  'test/{parsers/gitlab-formats,parsers/test-reports,node/server/storage/state-store.model}.test.ts',
+  'test/src/{scheduling/promises,state/histories}.test.ts',
   // These check that other tests find planted mistakes.
   'test/**/{find-mistakes,mutant,mutants}.test.ts',
 ];

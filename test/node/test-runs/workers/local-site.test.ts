@@ -118,7 +118,9 @@ describe('a worker without a cluster', () => {
     git('commit', '-qm', 'first', '--allow-empty');
     truncateSync(at('target/big'), LIMITS.testIgnoredBytes + 1);
     const { output } = await run((await open())[0], 'cat .env; git log --format=%s; git tag new; ls');
-    expect([output, git('tag'), notices]).toEqual(['A=1\nfirst\n', '', []]);
+    expect(output).toBe('A=1\nfirst\n');
+    expect(git('tag')).toBe('');
+    expect(notices).toEqual(['workers do not get target (add --include PATH)']);
   });
 
   it('is replaced if it cannot be reset', async () => {
