@@ -27,7 +27,7 @@ export interface CaseReport {
   readonly pool: string;
   readonly file?: string;
   readonly selector?: readonly string[];
-  /** It stands for a failure outside of the cases of its test, as in an import or a hook, and is absent without one. */
+  /** The case represents a failed import, hook or process. A run without that failure has no such case. */
   readonly outside?: true;
   readonly verdict: Verdict;
   /** In the order of their ends. */

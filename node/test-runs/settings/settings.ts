@@ -11,7 +11,7 @@ export interface Settings {
   /** Whether `--exclude` names it. Only that leaves out a part of the command that runs whole. */
   readonly isExcluded?: (test: Test) => boolean;
   readonly patterns?: TestPatterns;
-  /** The filters of a Marathonfile as JSON, by which runs with other filters are told apart. */
+  /** The filters of a Marathonfile as JSON. The history compares only runs with equal filters. */
   readonly marathonFilters?: string;
   /** Whether files and classes stay whole. Absent: the framework decides. */
   readonly split?: 'file' | 'test';

@@ -81,8 +81,9 @@ function combined(parts: readonly Part[]): Framework {
       const all = frameworks.map((framework) => framework.configured?.() ?? {});
       const notices = [...new Set(all.flatMap((one) => one.notices ?? []))];
       const wholeParts = members.flatMap((member) => member.wholeIds());
+      const filteredLater = members.flatMap((member) => member.idsFilteredLater());
       const ofAny = (flag: keyof Configured): Configured => (all.some((one) => one[flag]) ? { [flag]: true } : {});
-      return { notices, wholeParts, ...ofAny('sharesProcess'), ...ofAny('forbidsRetries') };
+      return { notices, wholeParts, filteredLater, ...ofAny('sharesProcess'), ...ofAny('forbidsRetries') };
     },
     run: (tests) => joined(members.map((member) => member.run(tests))),
     conclude: (finals) => joined(members.map((member) => member.conclude(finals))),
@@ -143,6 +144,10 @@ class Member {
   wholeIds(): readonly string[] {
     const { isOneTest, configured } = this.#part.framework;
     return (isOneTest ?? configured?.().isOneTest) ? [...this.#tests.keys()] : [];
+  }
+
+  idsFilteredLater(): readonly string[] {
+    return (this.#framework.configured?.().filteredLater ?? []).map((id) => this.#label + id);
   }
 
   run(tests: readonly Test[]): Step | null {

@@ -116,7 +116,7 @@ export function explainCase(
   { suite, name, status, output }: CaseResult,
   others: readonly CaseResult[] = [],
 ): Partial<CaseResult> {
-  // Without its place, the same reason reads the same in all tests.
+  // The file and line are removed, so that the summary can group equal reasons.
   const skipReason = status === 'skipped' && reasonIn(output ?? '')?.replace(/^\S+\.go:\d+: /, '');
   if (status !== 'failed') return skipReason ? { message: skipReason } : {};
   const message = output ? reasonIn(output) : 'a subtest failed, or the test failed without a message';

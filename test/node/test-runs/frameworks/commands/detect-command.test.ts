@@ -218,3 +218,12 @@ describe('tox and nox', () => {
     expect((await run()).summary).toEqual(['passed ./tox#./tox']);
   });
 });
+
+test('a filter for an execution selects its class also if Maven is one part of a script', async () => {
+  const files = { 'a/src/test/java/p/A.java': '', 'b/src/test/java/p/B.java': '' };
+  const patterns = { filter: [String.raw`p\.A \(a@first\)`], exclude: [] };
+  const command = ['sh', '-c', 'cd a && mvn test && cd ../b && mvn test'];
+  const { framework, list } = await suiteOf(files, command, { needsList: true, patterns });
+  await list();
+  expect(framework.configured?.().filteredLater).toEqual(['[a] p.A']);
+});
