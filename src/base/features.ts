@@ -94,6 +94,8 @@ export const FEATURES = {
   lending: 3,
   /** A worker's limit of jobs does not apply to a job that one of its jobs waits for. */
   nestedJobsOnFullWorkers: 4,
+  /** The builds of a project take turns. */
+  turnsOfBuilds: 5,
 
   // Runners
 
@@ -213,6 +215,12 @@ export const FEATURES = {
   cacheAttributes: 4,
   /** A pipeline has a number in its project, and a title. */
   pipelineNumbers: 4,
+  /** A cache is stored as an archive, which keeps the times of its files. */
+  cacheArchives: 5,
+  /** The repository of a pipeline consists of several git packs, which later pipelines reuse. */
+  incrementalSources: 5,
+  /** Every member gets the small blobs and results of builds, and answers look-ups from its own store. */
+  localBuildLookups: 5,
 
   // The cluster
 
