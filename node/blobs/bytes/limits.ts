@@ -64,6 +64,8 @@ export const BLOB_LIMITS = {
   projectPart: 1 / 2,
   /** Folders that jobs need and that were missing are looked up again after this time. */
   neededRetryMs: 10_000,
+  /** What was read of the trees of a project is remembered for this long after its last job, for the next one. */
+  neededIdleMs: 5 * 60_000,
   /** Unless a blob is stored again, its use is recorded only when the last recorded use is at least this old. */
   touchEveryMs: 60_000,
   /** Uses that are recorded in one write. */

@@ -15,12 +15,19 @@ const SURPLUS_DROPPED = 1000;
 
 const USES_OF_JOBS = USES.filter((use) => use !== 'names');
 
-/** What one top-level project and all below it need. What its jobs need beyond the budget is not marked. */
+/**
+ * What one top-level project and all below it need. What its jobs need beyond the budget is not marked.
+ *
+ * A set outlasts its last need for a while, so that the next job of a chain reads only the folders that are new. Like all
+ * dropped needs, it makes the totals too high until an exact count.
+ */
 export class NeededAccount {
   readonly totals: Totals = { bytes: 0, folders: 0, files: 0 };
   readonly #dependencies: NeededAccountDependencies;
   readonly #limits: BlobLimits;
   readonly #sets = new Map<string, NeededSet>();
+  /** The sets without needs, and when they lost their last one. */
+  readonly #idleSince = new Map<NeededSet, number>();
   readonly #lock = new Semaphore(1);
   /** What was cut may fit now, because something was dropped or the budget has changed. */
   #mayFit = false;
@@ -37,9 +44,10 @@ export class NeededAccount {
   }
 
   add(need: Need): void {
-    this.#sets
-      .getOrInsertComputed(keyOfSet(need), () => new NeededSet(this.#dependencies, need, this.totals))
-      .add(need);
+    const open = (): NeededSet => new NeededSet(this.#dependencies, need, this.totals);
+    const set = this.#sets.getOrInsertComputed(keyOfSet(need), open);
+    this.#idleSince.delete(set);
+    set.add(need);
   }
 
   /** @returns whether its blobs may have been marked */
@@ -49,13 +57,20 @@ export class NeededAccount {
     const wasRead = set.drop(need);
     const isStale = wasRead || set.dropped > 0;
     this.#mayFit ||= isStale;
-    if (set.size === 0) this.#sets.delete(keyOfSet(need));
-    if (set.size === 0 || set.dropped > set.size + SURPLUS_DROPPED) set.restart();
+    const isIdle = set.size === 0;
+    if (isIdle) this.#idleSince.set(set, this.#dependencies.clock());
+    const isUseless = isIdle && (set.dropped === 0 || !set.isWhole);
+    if (isUseless || set.dropped > set.size + SURPLUS_DROPPED) this.#restart(set);
     return isStale;
   }
 
   restart(): void {
-    for (const set of this.#sets.values()) set.restart();
+    for (const set of this.#sets.values()) this.#restart(set);
+  }
+
+  forgetIdle(): void {
+    const idleUntil = this.#dependencies.clock() - this.#limits.neededIdleMs;
+    for (const [set, since] of this.#idleSince) if (since <= idleUntil) this.#restart(set);
   }
 
   retryMissing(): void {
@@ -79,7 +94,7 @@ export class NeededAccount {
       const isCut = this.#mayFit && this.#isCut();
       for (const set of this.#sets.values()) {
         if (!isCut && !uses.includes(set.use)) continue;
-        if (set.dropped > 0 || (isCut && set.isCut)) set.restart();
+        if (set.dropped > 0 || (isCut && set.isCut)) this.#restart(set);
         else set.retryMissing();
       }
       if (isCut) this.#mayFit = false;
@@ -107,6 +122,12 @@ export class NeededAccount {
     }
   }
 
+  /** A set without needs is removed. */
+  #restart(set: NeededSet): void {
+    set.restart();
+    if (this.#idleSince.delete(set)) this.#sets.delete(keyOfSet(set));
+  }
+
   #isCut(): boolean {
     return this.#sets.values().some(({ isCut }) => isCut);
   }
@@ -116,6 +137,6 @@ export class NeededAccount {
   }
 }
 
-function keyOfSet({ use, project }: Need): string {
+function keyOfSet({ use, project }: Pick<Need, 'use' | 'project'>): string {
   return `${use} ${project}`;
 }

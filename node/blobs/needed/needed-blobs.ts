@@ -48,7 +48,7 @@ export class NeededBlobs {
   #storage: StorageLimits = { quotas: new Map(), exempt: 'none' };
   /** False until the first `all` change arrives. */
   #isKnown = false;
-  #retriedAt = Number.NEGATIVE_INFINITY;
+  #reviewedAt = Number.NEGATIVE_INFINITY;
   #marks: BloomFilter | null = null;
   #isStale = false;
 
@@ -93,8 +93,8 @@ export class NeededBlobs {
   /** Of the project's top-level project. While a folder cannot be read, the result lacks what was not read yet. */
   async measure(project: string, precision: Precision): Promise<NeededSize> {
     const name = topLevelOf(project);
+    this.#review();
     const account = this.#accounts.get(name);
-    this.#retryMissing();
     // An eviction must wait for this, because missing folders that have arrived are marked only now.
     if (account !== undefined) this.#changed.add(account);
     await account?.read(precision).catch((err: unknown) => {
@@ -126,7 +126,7 @@ export class NeededBlobs {
   async mark(): Promise<boolean> {
     if (!this.#isKnown) return false;
     const { logger } = this.#dependencies;
-    this.#retryMissing();
+    this.#review();
     // The loop also visits the accounts that change while it waits.
     for (const account of this.#changed) {
       if (this.#countFolders() > this.#limits.neededFolders && !this.forgetStale()) {
@@ -174,10 +174,14 @@ export class NeededBlobs {
     const account = this.#accounts.get(name);
     if (account === undefined) return;
     if (account.drop(need)) this.#isStale = true;
-    this.#changed.add(account);
-    if (!account.isEmpty) return;
-    this.#accounts.delete(name);
-    this.#changed.delete(account);
+    this.#noteChange(name, account);
+  }
+
+  #noteChange(name: string, account: NeededAccount): void {
+    if (account.isEmpty) {
+      this.#accounts.delete(name);
+      this.#changed.delete(account);
+    } else this.#changed.add(account);
   }
 
   #open(project: string): NeededAccount {
@@ -202,13 +206,15 @@ export class NeededBlobs {
     return this.#accounts.values().reduce((sum, { totals }) => sum + totals.folders, 0);
   }
 
-  #retryMissing(): void {
+  /** Does what depends on time: missing folders are looked up again, and idle sets are removed. */
+  #review(): void {
     const now = this.#dependencies.clock();
-    if (now - this.#retriedAt < this.#limits.neededRetryMs) return;
-    this.#retriedAt = now;
-    for (const account of this.#accounts.values()) {
+    if (now - this.#reviewedAt < this.#limits.neededRetryMs) return;
+    this.#reviewedAt = now;
+    for (const [name, account] of this.#accounts) {
+      account.forgetIdle();
       account.retryMissing();
-      this.#changed.add(account);
+      this.#noteChange(name, account);
     }
   }
 

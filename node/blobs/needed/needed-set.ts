@@ -86,6 +86,12 @@ export class NeededSet {
     return this.#walk.added.size === 0 && this.#walk.unread.size === 0;
   }
 
+  /** Whether all content that was begun is counted and marked, so that later needs can rely on it. */
+  get isWhole(): boolean {
+    const { unread, missing, isCut } = this.#walk;
+    return unread.size === 0 && missing.size === 0 && !isCut;
+  }
+
   add(need: Need): void {
     this.#needs.set(keyOfNeed(need), need);
     this.#walk.added.set(keyOfNeed(need), need);

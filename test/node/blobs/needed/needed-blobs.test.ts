@@ -185,6 +185,61 @@ describe('what a project keeps', () => {
     expect((await needed.measure('a', 'exactJobs')).inputs.get('a')).toBe(2 * MB + one.size);
   });
 
+  describe('in a chain of jobs', () => {
+    function setUpChain(space?: number) {
+      const parts = setUp({}, space);
+      const { needed } = parts;
+      needed.change(all());
+      const submit = (tree: Digest) => needed.change({ kind: 'some', added: inputs(tree), dropped: [] });
+      const end = (tree: Digest) => needed.change({ kind: 'some', added: [], dropped: inputs(tree) });
+      const run = async (tree: Digest): Promise<number> => {
+        submit(tree);
+        const { bytes } = await needed.measure('a', 'jobs');
+        end(tree);
+        return bytes;
+      };
+      return { ...parts, submit, run };
+    }
+
+    it('is measured without reading shared folders again, until the project has been idle for long', async () => {
+      const { folders, clock, run } = setUpChain();
+      const tools = folders.add([file('tool')]);
+      const readsOfTools = () => folders.reads.filter((hash) => hash === tools.hash).length;
+      for (const source of ['1', '2', '3']) expect(await run(folders.add([source], [tools]))).toBeGreaterThan(MB);
+      expect(readsOfTools()).toBe(1);
+      clock.now += BLOB_LIMITS.neededIdleMs;
+      await run(folders.add([], [], 'nowhere'));
+      await run(folders.add(['4'], [tools]));
+      expect(readsOfTools()).toBe(2);
+    });
+
+    it('includes shared folders again after their marks were cleared', async () => {
+      const { folders, needed, has, submit, run } = setUpChain();
+      const tools = folders.add([file('tool')]);
+      await run(folders.add(['1'], [tools]));
+      expect(needed.forgetStale()).toBe(true);
+      submit(folders.add(['2'], [tools]));
+      await needed.mark();
+      expect(has(file('tool'))).toBe(true);
+    });
+
+    it('includes the trees of a new job although those of ended jobs would fill the share', async () => {
+      const { folders, needed, has, submit, run } = setUpChain(3 * MB);
+      await run(folders.add([file('earlier')]));
+      submit(folders.add([file('later')]));
+      await needed.mark();
+      expect(has(file('later'))).toBe(true);
+    });
+
+    it('includes a folder at once that was missing for the previous job', async () => {
+      const { folders, run } = setUpChain();
+      const root = folders.add([], [folders.add([file('late')], [], 'nowhere')]);
+      await run(root);
+      folders.add([file('late')]);
+      expect(await run(root)).toBeGreaterThan(MB);
+    });
+  });
+
   it('does not include a file that is larger than its folder declares', async () => {
     const { folders, needed, has } = setUp();
     needed.change(all(...inputs(folders.add([file('large', 1)]))));
