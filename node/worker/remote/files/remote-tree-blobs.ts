@@ -2,27 +2,20 @@ import { LRUCache } from 'lru-cache';
 import { assert, Fault } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type BlobName, type Digest, formatName, isEmptyBlob } from '../../../../src/content/cas/digest.ts';
-import { decodeDirectory } from '../../../../src/content/cas/directory.ts';
+import { decodeDirectory, type Directory } from '../../../../src/content/cas/directory.ts';
 import { expectWithin } from '../../../../src/content/cas/tree.ts';
 import type { KeepOptions, TreeBlob, TreeBlobs } from '../../../blobs/api/job-trees.ts';
 import { inBatches } from '../../../blobs/bytes/blob-batch.ts';
 import { DIRECTORY_BYTES_MAX } from '../../../blobs/trees/read-directory.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import type { Downloads, Route } from './downloads.ts';
+import { sizeIn, TreeRoutes } from './tree-routes.ts';
 import type { Upload } from './upload.ts';
 
 export interface RemoteTreeBlobsDependencies {
   readonly downloads: Downloads;
   /** As `TreeBlobs.checkDisk`. */
   readonly check: () => Promise<void>;
-}
-
-/** The routes to the blobs of a tree. */
-interface Routes {
-  /** By hash. */
-  readonly folders: Map<string, Route>;
-  /** By `fileKey`. */
-  readonly files: Map<string, Route<Digest>>;
 }
 
 const FOLDER_BYTES = 16 * 1024 * 1024;
@@ -36,55 +29,50 @@ export class RemoteTreeBlobs implements TreeBlobs {
   readonly own = bytesCache(OWN_BYTES);
   readonly #dependencies: RemoteTreeBlobsDependencies;
   readonly #folders = bytesCache(FOLDER_BYTES);
-  readonly #trees = new Set<Routes>();
+  readonly #trees = new Set<TreeRoutes>();
 
   constructor(dependencies: RemoteTreeBlobsDependencies) {
     this.#dependencies = dependencies;
   }
 
-  /**
-   * Reads the folders of a tree, level by level. Its blobs can be opened until the result is disposed of.
-   * @throws as `JobTrees.materialise`
-   */
+  /** The blobs of a tree can be read until the result is disposed of, each after the folders on its path from the root. */
+  admit(root: BlobName): Disposable {
+    const routes = new TreeRoutes(root);
+    this.#trees.add(routes);
+    return { [Symbol.dispose]: () => void this.#trees.delete(routes) };
+  }
+
+  /** Like `admit`, and reads all folders, level by level. @throws as `JobTrees.materialise` */
   async enter(root: BlobName, signal?: AbortSignal): Promise<Disposable> {
-    const top: Route = { name: root, parent: null };
-    const routes: Routes = { folders: new Map([[root.hash, top]]), files: new Map() };
-    let level: Route<Digest>[] = [];
+    using admitted = new DisposableStack();
+    admitted.use(this.admit(root));
+    const seen = new Set<string>();
+    let level: Digest[] = [];
     let entries = 0;
-    const visit = (folder: Route, bytes: Uint8Array): void => {
-      const { files, directories } = decodeDirectory(bytes, root.function);
+    const visit = async (folder: BlobName): Promise<void> => {
+      const { files, directories } = decodeDirectory(await this.readFolder(folder), root.function);
       expectWithin('treeEntries', (entries += files.length + directories.length));
-      // Members do not know a folder of this worker, so each of its files has a ticket.
-      const parent = this.own.has(folder.name.hash) ? null : folder;
-      for (const { digest: name } of files) routes.files.set(fileKey(name), { name, parent });
-      for (const { digest: name } of directories) {
-        if (routes.folders.has(name.hash)) continue;
-        const route = { name, parent: folder };
-        routes.folders.set(name.hash, route);
-        level.push(route);
-      }
+      for (const { digest } of directories) if (seen.size < seen.add(digest.hash).size) level.push(digest);
     };
-    signal?.throwIfAborted();
-    visit(top, await this.#read(top));
+    await visit(root);
     for (let depth = 1; level.length > 0; depth += 1) {
       expectWithin('treeDepth', depth);
       const folders = level;
       level = [];
-      for (const batch of inBatches(folders, ({ name }) => name.size)) {
+      for (const batch of inBatches(folders, ({ size }) => size)) {
         signal?.throwIfAborted();
-        await this.#prefetch(batch);
-        for (const folder of batch) visit(folder, await this.#read(folder));
+        await this.prefetchFolders(batch);
+        for (const folder of batch) await visit(folder);
       }
     }
-    this.#trees.add(routes);
-    return { [Symbol.dispose]: () => void this.#trees.delete(routes) };
+    return admitted.move();
   }
 
   async open(name: Digest): ReturnType<TreeBlobs['open']> {
     const { downloads } = this.#dependencies;
     const known = this.inMemory(name);
     if (known !== undefined) return { size: known.length, stream: singleChunk(known) };
-    const route = this.#find(name, ({ files }) => files.get(fileKey(name)));
+    const route = this.#routeToFile(name);
     const { size } = route.name;
     if (size > LIMITS.batchedBlobBytes) return { size, stream: downloads.stream(route) };
     const bytes = await downloads.whole(route, size);
@@ -93,15 +81,29 @@ export class RemoteTreeBlobs implements TreeBlobs {
 
   async readMany(digests: readonly Digest[]): Promise<readonly Uint8Array[]> {
     const known = digests.map((digest) => this.inMemory(digest));
-    const routes = digests
-      .filter((_, at) => known[at] === undefined)
-      .map((digest) => this.#find(digest, ({ files }) => files.get(fileKey(digest))));
+    const routes = digests.filter((_, at) => known[at] === undefined).map((digest) => this.#routeToFile(digest));
     const read = (await this.#dependencies.downloads.many(routes)).values();
     return known.map((bytes) => bytes ?? read.next().value ?? new Uint8Array());
   }
 
+  async prefetchFolders(digests: readonly Digest[]): Promise<void> {
+    const missing = digests.filter((digest) => digest.size <= LIMITS.batchedBlobBytes && !this.inMemory(digest));
+    const routes = missing.map((name) => ({ name, parent: this.#routeToFolder(name).parent }));
+    const contents = await this.#dependencies.downloads.many(routes);
+    // Copies, because one folder would keep the buffer of all in memory.
+    for (const [at, { hash }] of missing.entries()) this.#folders.set(hash, new Uint8Array(contents[at] ?? []));
+  }
+
   async readFolder(name: BlobName): Promise<Uint8Array> {
-    return this.inMemory(name) ?? (await this.#read(this.#find(name, ({ folders }) => folders.get(name.hash))));
+    const bytes = this.inMemory(name) ?? (await this.#download(name));
+    let directory: Directory | undefined;
+    // It is not known for which job the folder is read, so all trees that have reached it learn its entries.
+    for (const routes of this.#trees) {
+      if (!routes.awaits(name, bytes.length)) continue;
+      directory ??= decodeDirectory(bytes, name.function);
+      routes.add(name, directory, this.own.has(name.hash) ? 'worker' : 'cluster');
+    }
+    return bytes;
   }
 
   inMemory(name: BlobName): Uint8Array | undefined {
@@ -122,27 +124,24 @@ export class RemoteTreeBlobs implements TreeBlobs {
     return this.#dependencies.check();
   }
 
-  async #prefetch(folders: readonly Route<Digest>[]): Promise<void> {
-    const missing = folders.filter(({ name }) => name.size <= LIMITS.batchedBlobBytes && !this.inMemory(name));
-    const contents = await this.#dependencies.downloads.many(missing);
-    // Copies, because one folder would keep the buffer of all in memory.
-    for (const [at, { name }] of missing.entries()) this.#folders.set(name.hash, new Uint8Array(contents[at] ?? []));
-  }
-
-  async #read(folder: Route): Promise<Uint8Array> {
-    const known = this.inMemory(folder.name);
-    if (known !== undefined) return known;
-    const bytes = await this.#dependencies.downloads.whole(folder, DIRECTORY_BYTES_MAX);
-    this.#folders.set(folder.name.hash, bytes);
+  async #download(folder: BlobName): Promise<Uint8Array> {
+    const bytes = await this.#dependencies.downloads.whole(this.#routeToFolder(folder), DIRECTORY_BYTES_MAX);
+    this.#folders.set(folder.hash, bytes);
     return bytes;
   }
 
-  #find<Found>(name: BlobName, look: (routes: Routes) => Found | undefined): Found {
-    for (const routes of this.#trees) {
-      const found = look(routes);
-      if (found !== undefined) return found;
+  /** A route with the caller's size is preferred, so that a wrong one in the tree of one job does not affect another. */
+  #routeToFolder(name: BlobName): Route {
+    const routes = Array.from(this.#trees).flatMap((tree) => tree.toFolder(name) ?? []);
+    return routes.find((route) => sizeIn(route.name) === sizeIn(name)) ?? routes[0] ?? stopped(name);
+  }
+
+  #routeToFile(name: Digest): Route<Digest> {
+    for (const tree of this.#trees) {
+      const route = tree.toFile(name);
+      if (route !== undefined) return route;
     }
-    throw new Fault('blobUnavailable', `the job that needed ${formatName(name)} has been stopped`);
+    return stopped(name);
   }
 
   #uploadOf({ owner }: KeepOptions): Upload {
@@ -152,9 +151,8 @@ export class RemoteTreeBlobs implements TreeBlobs {
   }
 }
 
-/** With the size, so that a wrong one in the tree of one job does not affect another. */
-function fileKey({ hash, size }: Digest): string {
-  return `${hash}/${size}`;
+function stopped(name: BlobName): never {
+  throw new Fault('blobUnavailable', `the job that needed ${formatName(name)} has been stopped`);
 }
 
 function bytesCache(maxSize: number): LRUCache<string, Uint8Array> {
