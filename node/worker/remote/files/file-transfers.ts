@@ -1,6 +1,5 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { forEachAtOnce } from '../../../../src/async/for-each-at-once.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { assert, Fault } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -10,7 +9,6 @@ import type { Outputs } from '../../../../src/jobs/job.ts';
 import type { InputSharing, OutputPlaces, TreePart } from '../../../blobs/api/job-trees.ts';
 import { DiskJobTrees } from '../../../blobs/trees/job-trees.ts';
 import { withStorageErrors } from '../../../platform/fs/storage-error.ts';
-import { PARTS_AT_ONCE } from '../../files/input-parts.ts';
 import {
   type FileCall,
   type FileRequest,
@@ -84,7 +82,7 @@ export async function openFileTransfers(options: FileTransfersOptions): Promise<
   return {
     async materialise(parts, folder, sharing, signal) {
       using entered = new DisposableStack();
-      await forEachAtOnce(parts, PARTS_AT_ONCE, async ({ root }) => entered.use(await blobs.enter(root, signal)));
+      for (const { root } of parts) entered.use(blobs.admit(root));
       await trees.materialise(parts, folder, signal, sharing);
     },
     keep: (outputs) => keep(outputs).catch(blameMachine),
