@@ -67,6 +67,8 @@ export const FEATURES = {
   'spec.avoidRunners': 3,
   /** A cache stays on its machine between jobs. */
   'spec.caches.resident': 4,
+  /** The machine of a job stores and restores the times and modes of a cache's files. */
+  'spec.caches.keepTimes': 5,
   /** A service is root on its machine, which tokens, pools and connections to GitLab can allow. */
   'spec.services.privileged': 4,
 
@@ -121,6 +123,8 @@ export const FEATURES = {
   leasesOfRemovedRunners: 4,
   /** A label of a runner keeps isolated jobs from its Android devices. */
   exposedDevices: 4,
+  /** The work folder of an attempt can be an overlay, whose outputs an earlier version would not find. */
+  inputOverlays: 5,
 
   // Abilities of a runner process. It outlives an upgrade of its node, so it has a level of its own.
 
@@ -215,8 +219,6 @@ export const FEATURES = {
   cacheAttributes: 4,
   /** A pipeline has a number in its project, and a title. */
   pipelineNumbers: 4,
-  /** A cache is stored as an archive, which keeps the times of its files. */
-  cacheArchives: 5,
   /** The repository of a pipeline consists of several git packs, which later pipelines reuse. */
   incrementalSources: 5,
   /** Every member gets the small blobs and results of builds, and answers look-ups from its own store. */

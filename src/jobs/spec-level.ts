@@ -17,6 +17,9 @@ export function featuresOfSpec(spec: JobSpec): UsedFeatures {
     spec.services?.some(({ aliases }) => aliases !== undefined) === true && 'spec.services.aliases',
     isPrivileged(spec) && 'spec.services.privileged',
     Array.isArray(spec.caches) && spec.caches.some((cache) => cache?.mode === 'resident') && 'spec.caches.resident',
+    Array.isArray(spec.caches) &&
+      spec.caches.some((cache) => cache?.keepTimes !== undefined) &&
+      'spec.caches.keepTimes',
     spec.image !== undefined && imagesOf(spec).some(isClusterOnly) && 'clusterOnlyImages',
   ];
   for (const field in spec) used.push(FIELD_FEATURES.get(field) ?? false);
