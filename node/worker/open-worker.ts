@@ -2,14 +2,14 @@ import { join } from 'node:path';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import { every } from '../platform/every.ts';
-import { roomNow } from '../platform/fs/disk-room.ts';
+import { type Room, roomNow } from '../platform/fs/disk-room.ts';
 import type { NodeWarnings } from '../platform/node-warnings.ts';
 import { RunnerHost, type RunnerHostOptions } from './attempts/runner-host.ts';
 import type { Control } from './control/control.ts';
+import { CacheFolders, TRIM_EVERY_MS } from './files/caches/cache-folders.ts';
 import { JobCaches, type JobCachesDependencies } from './files/job-caches.ts';
 import { installCommandLine, JobCommandLine } from './files/job-command-line.ts';
 import { JobFiles, type JobFilesDependencies } from './files/job-files.ts';
-import { ResidentCaches, TRIM_EVERY_MS } from './files/resident-caches.ts';
 import { ClusterImages, type ClusterImagesDependencies } from './images/cluster-images.ts';
 import { EngineCheck } from './images/engine-check.ts';
 import { imagesFolder } from './images/image-engine.ts';
@@ -64,9 +64,10 @@ export async function openWorker(
   // It then runs while the runner process starts.
   if (process.platform === 'linux' && options.isolations.includes('image')) engineCheck.start();
   await checkSettings(warnings, options);
-  const resident = await ResidentCaches.open({ room: roomNow, removeFolder, logger }, join(dataDir, 'caches'));
-  shutdown.adopt(every(TRIM_EVERY_MS, () => void resident.trim(Date.now())).unref(), (timer) => timer.stop());
-  const caches = new JobCaches({ trees: blobs, blobs, names: control.caches, resident, logger });
+  const room = roomWithin(options.disk?.runner.diskLimit?.bytes ?? Infinity);
+  const folders = await CacheFolders.open({ room, removeFolder, logger }, join(dataDir, 'caches'));
+  shutdown.adopt(every(TRIM_EVERY_MS, () => void folders.trim(Date.now())).unref(), (timer) => timer.stop());
+  const caches = new JobCaches({ trees: blobs, blobs, names: control.caches, folders, removeFolder, logger }, options);
   const files = await JobFiles.open({ trees: blobs, findJob, caches, waits, level, removeFolder, logger }, dataDir);
   const images = new JobImages(
     {
@@ -100,6 +101,14 @@ export async function openWorker(
     { ...sharedGpus(process.env), ...options, total, labels: machineLabels(options, control.self) },
   );
   return shutdown.adopt(host, () => host.stop('keep'));
+}
+
+/** Measures a disk as if it were no larger than a quota that its file system does not show. */
+function roomWithin(limitBytes: number): (path: string) => Room {
+  return (path) => {
+    const { free, total } = roomNow(path);
+    return { free: Math.min(free, limitBytes), total: Math.min(total, limitBytes) };
+  };
 }
 
 /** For a member or worker that is stopping: why its jobs cannot outlive its process; null if they can. */

@@ -292,13 +292,15 @@ export const LIMITS = {
   allContentParts: 1_000_000,
   /** The caches of one project. Above it, the least recently used ones are removed. */
   cacheBytes: 50 * 1024 * 1024 * 1024,
-  /** One folder of a resident cache. A larger one is discarded. */
+  /** One folder of a cache that stays on its machine. A larger one is discarded. */
   residentCacheBytes: 10 * 1024 * 1024 * 1024,
-  /** The resident caches of one machine, which also use at most a tenth of its disk. */
+  /** The caches that stay on one machine, which also use at most a tenth of its disk. */
   machineCacheBytes: 50 * 1024 * 1024 * 1024,
-  /** The folders of resident caches on one machine. */
+  /** The folders of caches on one machine. */
   machineCaches: 1024,
-  /** How long a machine keeps an unused resident cache, and after how long the stored one is replaced. */
+  /** Files with several hard links in the folder of a cache. With more, it does not stay on its machine. */
+  cacheHardLinks: 256,
+  /** How long a machine keeps an unused cache, and after how long the stored copy of a resident one is replaced. */
   residentCacheTtlMs: 7 * 24 * 60 * 60 * 1000,
   /** A manifest in the image registry. */
   manifestBytes: 4 * 1024 * 1024,

@@ -38,7 +38,7 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
   const containers = containersOf(job, { variables, names });
   // GitLab ends the keys of protected refs like this, and other jobs must not read their caches.
   const isProtected = /-protected[. ]*$/.test(settings.cacheFallbackKey.slice(-LIMITS.nameLength));
-  const caches = planCaches(job, names, isProtected ? '' : settings.cacheFallbackKey);
+  const caches = planCaches(job, names, isProtected ? '' : settings.cacheFallbackKey, level);
   const { whyUnprivileged } = job;
   const daemons = containers.fields.services?.filter(({ image }) => isDockerDaemon(image)) ?? [];
   const warnings = [

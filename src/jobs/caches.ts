@@ -14,6 +14,9 @@ export function isOfProtectedRef(spec: { readonly labels?: Readonly<Record<strin
   return spec.labels?.[PROTECTED_LABEL] === 'true';
 }
 
+/** The minimum time for which the blobs of a cache are kept before it has a name. */
+export const UNNAMED_MS = 10 * 60_000;
+
 const ttl = readBy(parseDuration, (ms) => (ms < 1000 || ms > LIMITS.nameTtlMaxMs ? 'must be from 1s to 365d' : null));
 
 const cacheSchema = z.strictObject({
@@ -30,13 +33,19 @@ const cacheSchema = z.strictObject({
     .enum(['both', 'read', 'write', 'resident'])
     .optional()
     .describe(
-      '`read`: only restore the folder. `write`: only store it. `resident`: a machine passes the folder from job to job without copying it, and stores it only when it has grown. Default: `both`.',
+      '`read`: only restore the folder. `write`: only store it. `resident`: a machine passes on all changes to its next job, also those of a failed one, and stores the folder only when it has grown. Default: `both`.',
     ),
   on: z
     .enum(['succeeded', 'failed', 'finished'])
     .optional()
     .describe(
       'After which attempts the folder is stored. `finished`: after successful and failed ones, but not after cancelled, timed-out or lost ones. Default: `succeeded`.',
+    ),
+  keepTimes: z
+    .boolean()
+    .optional()
+    .describe(
+      'Restore the modification times and permission bits that the files had when they were stored. Otherwise files are older than all inputs. Not for resident caches.',
     ),
   ttl: ttl.optional().describe(`How long the cache is kept after its last use. Default: ${CACHE_TTL}.`),
 });
@@ -53,6 +62,10 @@ export const cachesSchema = z
   .refine(
     (all) => all.every(({ mode, path }) => mode !== 'resident' || namesOfPath(path).length === 1),
     'must have resident caches directly in the work folder',
+  )
+  .refine(
+    (all) => all.every(({ mode, keepTimes }) => mode !== 'resident' || keepTimes === undefined),
+    'must not have keepTimes for a resident cache',
   );
 
 /** The folders of a relative path, without what changes nothing: `./a//b/` is `a/b`. */

@@ -1,4 +1,5 @@
 import { Rejection } from '../../base/errors.ts';
+import { levelHas } from '../../base/features.ts';
 import type { JobCache } from '../../jobs/caches.ts';
 import { type Cache, type CiJob, FOLDERS, selectsFiles } from './ci-job.ts';
 import type { Variables } from './variables.ts';
@@ -22,6 +23,7 @@ export function planCaches(
   { caches, cacheName }: CiJob,
   names: Variables,
   fallbackKey: string,
+  level: number,
 ): readonly PlannedCache[] {
   return caches.filter(selectsFiles).map((cache, at) => {
     const policy = names.expand(cache.policy);
@@ -36,6 +38,7 @@ export function planCaches(
       path: `${FOLDERS.caches}/${at}`,
       mode,
       on: ENDS[cache.when],
+      ...(levelHas(level, 'spec.caches.keepTimes') && { keepTimes: true }),
     };
     return { spec, files: cache };
   });

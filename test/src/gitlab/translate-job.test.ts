@@ -1,8 +1,8 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync, execSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type CiJob, FOLDERS, type KeptFiles } from '../../../src/gitlab/job/ci-job.ts';
+import { type Cache, type CiJob, FOLDERS, type KeptFiles } from '../../../src/gitlab/job/ci-job.ts';
 import { storedAt, UNMASKED_LINE } from '../../../src/gitlab/job/stored-values.ts';
 import { translateJob } from '../../../src/gitlab/translate-job.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
@@ -187,6 +187,64 @@ describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => 
     expect(read(`${FOLDERS.caches}/0/.quorate-attributes`)).toMatch(
       /^5 .*Makefile\n6 \d+ .\/node_modules\/@a\/b c\/a.c$/m,
     );
+  });
+
+  describe('with caches that the machine keeps', () => {
+    const cacheOf = (paths: string[], more: Partial<Cache> = {}): Cache => ({
+      paths,
+      exclude: [],
+      untracked: false,
+      when: 'on_success',
+      key: 'k',
+      fallbackKeys: [],
+      policy: '',
+      unprotect: false,
+      ...more,
+    });
+    const listFiles = (folder: string) => readdirSync(folder, { recursive: true, encoding: 'utf8' }).toSorted();
+
+    it.each([
+      ['pull-push', ':'],
+      ['pull', ':'],
+      ['pull-push', 'false'],
+    ])('returns the files untouched with the policy %s after `%s`', async (policy, command) => {
+      const show = `stat -c '%i %h %y %z' "$d/a/deps/lib/file" && stat -c '%a %Y' "$d/a"`;
+      const before = `d=caches/0; mkdir -p $d/a/deps/lib; : >$d/a/deps/lib/file; chmod 710 $d/a; touch -d @5 $d/a
+        { ${show}; } >before`;
+      const job = { caches: [cacheOf(['$CI_PROJECT_DIR/a/deps/'], { policy })], steps: [['ls a/deps/lib', command]] };
+      const { cwd, stdout, read } = await run(job, { before, level: 5 });
+      expect(stdout).toMatch(/^file$/m);
+      expect(stdout).not.toContain('WARNING');
+      expect(execSync(`d=caches/0; ${show}`, { cwd, encoding: 'utf8' })).toBe(read('before'));
+    });
+
+    it('gives a folder to every cache and artifact that selects it', async () => {
+      const { cwd, files } = await run(
+        {
+          ...keeping('mkdir -p a/b c; touch a/b/f a/g c/h; mkfifo a/pipe', { paths: ['a/b'] }),
+          caches: [cacheOf(['a', 'a/b', 'a']), cacheOf(['a/b', 'c']), cacheOf(['.'])],
+        },
+        { level: 5 },
+      );
+      expect(files).toEqual(['a', 'a/b', 'a/b/f']);
+      expect([0, 1, 2].map((at) => listFiles(join(cwd, `caches/${at}`)))).toEqual([
+        ['a', 'a/b', 'a/b/f', 'a/g'],
+        ['a', 'a/b', 'a/b/f', 'c', 'c/h'],
+        ['a', 'a/b', 'a/b/f', 'a/g', 'c', 'c/h'],
+      ]);
+    });
+
+    it('moves nothing that is behind a link', async () => {
+      const steps = [['mkdir -p ../outside/deps; touch ../outside/deps/a; ln -s ../outside link']];
+      const { cwd } = await run({ caches: [cacheOf(['link/deps'])], steps }, { level: 5 });
+      expect(listFiles(join(cwd, 'outside'))).toEqual(['deps', 'deps/a']);
+      expect(listFiles(join(cwd, 'caches/0'))).toEqual(['link', 'link/deps', 'link/deps/a']);
+    });
+
+    it('leaves no cache of a failed job that has got none', async () => {
+      const { cwd } = await run({ caches: [cacheOf(['a'])], steps: [['mkdir a; touch a/f; false']] }, { level: 5 });
+      expect(existsSync(join(cwd, 'caches/0'))).toBe(false);
+    });
   });
 
   it('does not let artifacts without a list look older than the checkout', async () => {

@@ -76,7 +76,7 @@ const SEPARATE = [
   'testDependenciesTtlMs', 'testCachedProjects',
   'testFileBytes', 'testApkEntryBytes', 'testHistoryBytes', 'testHistorySamples', 'testHistoryBranches', 'testHistoryTtlMs',
   'secretNameLength', 'secretBytes', 'jobSecrets', 'contentNameLength', 'namesAtOnce', 'contentParts',
-  'residentCacheBytes', 'residentCacheTtlMs',
+  'residentCacheBytes', 'residentCacheTtlMs', 'cacheHardLinks',
   'nameTtlMaxMs', 'nameFallbacks', 'cacheBytes', 'manifestBytes', 'jobCaches', 'mirroredTagTtlMs',
   'imageNameLength', 'services', 'queueWeightMax', 'projectLevels', 'projectWeightMax', 'priorityMax', 'retryMax',
   'preemptions', 'runnersLost', 'startPausesMs', 'attempts', 'timeoutMaxMs', 'waitMaxMs', 'listMax', 'listScanMax',

@@ -17,15 +17,24 @@ _each() {
   done
 }`;
 
-/** `_merge FROM TO` moves the contents of a folder into another one, and replaces the files that are there. */
+/**
+ * `_merge FROM TO` moves the contents of a folder into another one, and replaces the files that are there. `_move FROM TO`
+ * also moves a read-only folder, which the system refuses.
+ */
 const MERGE = `_merge() {
   [ -w "$2" ] || chmod u+w "$2"
-  if _is_folder "$1"; then _each "$1" _merge_entry "$1" "$2"; fi
+  _is_folder "$1" || return 0
+  [ -w "$1" ] || chmod u+w "$1"
+  _each "$1" _merge_entry "$1" "$2"
 }
 _merge_entry() {
   if _is_folder "$1/$3" && _is_folder "$2/$3"; then _merge "$1/$3" "$2/$3"; return; fi
   if _exists "$2/$3"; then rm -rf "$2/$3"; fi
-  mv -f "$1/$3" "$2/$3"
+  _move "$1/$3" "$2/$3"
+}
+_move() {
+  if [ -w "$1" ] || ! _is_folder "$1"; then mv -f "$1" "$2"; return; fi
+  chmod u+w "$1" && mv -f "$1" "$2" && chmod u-w "$2"
 }`;
 
 /**
@@ -78,7 +87,8 @@ _match_name() {
 /**
  * `_keep_pattern PATTERN` copies the files and folders that match to the same paths below `$_to`. `_unquote` reads a
  * name that git has quoted, because a shell cannot read names that end with NUL. Starting cp takes most of the time, so
- * `_keep` collects entries of one folder in numbered variables, and `_flush` copies them.
+ * `_keep` collects entries of one folder in numbered variables, and `_flush` copies them. Up to `_moves` folders are
+ * passed to `_reserve` instead.
  */
 const KEEP = `_keep_pattern() {
   _found=
@@ -93,9 +103,10 @@ _keep_matches() {
 _keep() {
   if [ "\${1%/*}" != "$_parent" ] || [ "$_count" = ${FILES_PER_COPY} ]; then _flush || return; fi
   if _exists "$_to/$1"; then
-    if _is_folder "$1"; then _each "$1" _keep_entry "$1"; fi
+    if _is_folder "$1" && [ ! -L "$_to/$1" ]; then _each "$1" _keep_entry "$1"; fi
     return
   fi
+  if [ "$_moves" != 0 ] && _reserve "$1"; then return; fi
   _parent=\${1%/*} _count=$((_count + 1))
   eval "_kept$_count=\\$1"
   _batch="$_batch \\"\\$_kept$_count\\""

@@ -8,6 +8,7 @@ import type { Settings } from '../settings.ts';
 import { MASKED_VARIABLES } from '../stored-values.ts';
 import type { Variables } from '../variables.ts';
 import { ATTRIBUTE_FUNCTIONS } from './attribute-functions.ts';
+import { CACHE_FUNCTIONS, MOVES_PER_CACHE } from './cache-functions.ts';
 import { defineVariables } from './define-variables.ts';
 import { FILE_FUNCTIONS } from './file-functions.ts';
 import { getSources } from './get-sources.ts';
@@ -81,7 +82,9 @@ export interface ScriptContents {
  */
 export function jobScript(job: CiJob, contents: ScriptContents): string {
   const { variables, names, settings, caches, warnings, level } = contents;
-  const stored = caches.filter(({ spec }) => spec.mode !== 'read');
+  // Below level 5, the script itself keeps the times of a cache's files, and leaves nothing for the machine to keep.
+  const moved = caches.filter(({ spec }) => spec.keepTimes === true);
+  const stored = caches.filter(({ spec }) => spec.keepTimes !== true && spec.mode !== 'read');
   const archived = [...job.artifacts.keys()].filter((folder) => folder.startsWith(FOLDERS.artifacts));
   return wholeScript([
     'exec 2>&1',
@@ -91,6 +94,7 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     RUN_STEP,
     FILE_FUNCTIONS,
     ...(sharesFiles(job) ? [ATTRIBUTE_FUNCTIONS] : []),
+    ...(moved.length > 0 ? [CACHE_FUNCTIONS] : []),
     TIMER_FUNCTIONS,
     ...warnings.map(printWarning),
     ...Object.entries(job.identities).map(([key, audience]) => identityToken(key, names.expand(audience))),
@@ -103,9 +107,11 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     'fi',
     // A cache never makes a job fail, and an incomplete one is not stored.
     ...stored.map(({ spec, files }) => `${keepFiles(spec.path, files)} || rm -rf ${spec.path}`),
+    ...moved.map(selectCache),
     ...Array.from(job.artifacts, ([folder, files]) => `${keepFiles(folder, files)} || _fail 1`),
     ...stored.map(({ spec }) => listCache(spec.path, level)),
     ...archived.map((folder) => `_list_attributes ${quote(folder)} ${quote(folder + ATTRIBUTES_SUFFIX)} || _fail 1`),
+    ...moved.map(({ spec }) => `_complete_cache ${spec.path} || rm -rf ${spec.path}`),
     'return "$_exit"',
   ]);
 }
@@ -153,13 +159,39 @@ function prepare(job: CiJob, { names, settings, caches }: ScriptContents): reado
       (folder) => `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] && _has_programs || _make_recent ${quote(folder)}`,
     ),
     ...getSources(job, settings, names),
-    ...caches.flatMap(({ spec: { path } }) => [
-      `[ ! -f ${path}/${CACHE_ATTRIBUTES} ] || mv ${path}/${CACHE_ATTRIBUTES} ${path}${ATTRIBUTES_SUFFIX}`,
-      restoreFiles(path),
-      `rm -rf ${path}`,
-    ]),
+    ...caches.flatMap(restoreCache),
     ...job.dependencies.map((folder) => `${restoreFiles(folder)} || _fail 1`),
   ];
+}
+
+function restoreCache({ spec: { path, keepTimes } }: PlannedCache): readonly string[] {
+  const first =
+    keepTimes === true
+      ? `[ ! -d ${path} ] || : >${restoredMark(path)}`
+      : `[ ! -f ${path}/${CACHE_ATTRIBUTES} ] || mv ${path}/${CACHE_ATTRIBUTES} ${path}${ATTRIBUTES_SUFFIX}`;
+  return [first, restoreFiles(path), `rm -rf ${path}`];
+}
+
+/** A file that exists if the job has got the cache with this path. */
+function restoredMark(path: string): string {
+  return `${path}.restored`;
+}
+
+/**
+ * A cache that is not to be stored is selected too, without warnings, so that the machine can pass it to the next job if
+ * it is unchanged.
+ */
+function selectCache({ spec, files }: PlannedCache): string {
+  const skip = spec.mode === 'read' ? 'true' : SKIPS[files.when];
+  return [
+    '(',
+    `if ${skip}; then`,
+    `  [ -f ${restoredMark(spec.path)} ] && [ "$CI_JOB_STATUS" != canceled ] || exit 0`,
+    '  exec >/dev/null 2>&1',
+    'fi',
+    ...selectFiles(spec.path, files, MOVES_PER_CACHE),
+    `) || rm -rf "$_files/.kept/${spec.path}"`,
+  ].join('\n');
 }
 
 function restoreFiles(folder: string): string {
@@ -227,21 +259,32 @@ function startTimer(ms: number): string {
 }
 
 /**
- * A command that copies files of the project to a folder, which stays absent if there are none. It fails if a file
- * cannot be copied. As with gitlab-runner, paths are expanded only now, so they see the variables of the image and those
- * in `GITLAB_ENV`.
+ * Commands for a subshell that copy files of the project to `$_to`, and end there. As with gitlab-runner, paths are
+ * expanded only now, so they see the variables of the image and those in `GITLAB_ENV`.
+ * @param moves how many folders may be reserved for moving instead
  */
-function keepFiles(folder: string, { paths, exclude, untracked, when }: KeptFiles): string {
+function selectFiles(folder: string, { paths, exclude, untracked }: KeptFiles, moves: number): readonly string[] {
   return [
-    `${SKIPS[when]} || (`,
     '_variables',
-    `PATH=$_tools _to="$_files/.kept"/${quote(folder)} _final="$_root"/${quote(folder)} _batch= _count=0 _parent=`,
+    `PATH=$_tools _to="$_files/.kept"/${quote(folder)} _batch= _count=0 _parent= _moves=${exclude.length > 0 ? 0 : moves}`,
     'mkdir -p "$_to" && cd "$_project" || exit',
     ...paths.map((path) => `_keep_pattern ${quotePattern(path)} || exit`),
     ...(untracked ? ['_keep_untracked || exit'] : []),
     'cd "$_to" || exit',
-    '_drop_special',
     ...exclude.map((path) => `_drop_pattern ${quotePattern(path)} || exit`),
+  ];
+}
+
+/**
+ * A command that copies files of the project to a folder, which stays absent if there are none. It fails if a file
+ * cannot be copied.
+ */
+function keepFiles(folder: string, files: KeptFiles): string {
+  return [
+    `${SKIPS[files.when]} || (`,
+    ...selectFiles(folder, files, 0),
+    '_drop_special',
+    `_final="$_root"/${quote(folder)}`,
     // Only a complete selection becomes an output: after a failure or a signal, it may still have excluded files.
     'cd "$_root" && rm -rf "$_final" && mkdir -p "${_final%/*}" || exit',
     'rmdir "$_to" 2>/dev/null || mv "$_to" "$_final"',

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import {
   chmod,
   chown,
@@ -12,82 +13,14 @@ import {
   writeFile,
 } from 'node:fs/promises';
 import { join } from 'node:path';
-import { pino } from 'pino';
 import { describe, expect, it, vi } from 'vitest';
-import type { TreeBlobs } from '../../../../node/blobs/api/job-trees.ts';
-import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
-import { readDirectory, readListed } from '../../../../node/blobs/trees/read-directory.ts';
-import { cacheNamesIn } from '../../../../node/server/replica-control.ts';
-import { JobCaches } from '../../../../node/worker/files/job-caches.ts';
-import { ResidentCaches } from '../../../../node/worker/files/resident-caches.ts';
-import { removeFolder } from '../../../../node/worker/images/own-user-namespace.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { BlobName } from '../../../../src/content/cas/digest.ts';
 import { CACHE_SPACE } from '../../../../src/content/content-name.ts';
-import type { JobCache } from '../../../../src/jobs/caches.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
-import { planOf } from '../../../../src/jobs/plan.ts';
 import { changeNames, jobId } from '../../../src/builders.ts';
 import { FakeBlobs } from '../../server/http/fake-blobs.ts';
-import { FakeCore } from '../../server/http/fake-core.ts';
-import { tempFolder } from '../../server/storage/temp-folder.ts';
-
-const never = new AbortController().signal;
-
-function jobWith(caches: readonly JobCache[], project = 'web', more: object = {}) {
-  const spec = checkJobSpec({ command: ['true'], project, caches, ...more });
-  return { id: jobId(1), spec, plan: planOf(spec) };
-}
-
-async function openCaches() {
-  const folder = await tempFolder();
-  const fake = new FakeBlobs();
-  fake.add(Buffer.alloc(0));
-  const put = async (_name: BlobName, bytes: Uint8Array) => void fake.add(Buffer.from(bytes));
-  const blobs: TreeBlobs = {
-    open: (name) => fake.open(name),
-    readMany: (digests) => Promise.all(digests.map((digest) => readListed(fake, digest))),
-    readFolder: (name) => readDirectory(fake, name),
-    putMany: (some) => Promise.all(some.map(({ name, bytes }) => put(name, bytes))),
-    putFile: async (name, path) => put(name, await readFile(path)),
-    checkDisk: async () => undefined,
-  };
-  const options = { filesFolder: join(folder, 'files'), filesBytes: 1000, outputBytes: 1_000_000 };
-  const trees = await DiskJobTrees.open(blobs, options);
-  const core = new FakeCore();
-  core.replica.system({ kind: 'raiseLevel', level: 2 });
-  const lines: string[] = [];
-  const logger = pino({ level: 'debug' }, { write: (line: string) => lines.push(line) });
-  const [kept, room] = [await tempFolder(), { free: 1e12, total: 1e12 }];
-  const start = async () => {
-    const resident = await ResidentCaches.open({ room: () => room, removeFolder, logger }, kept);
-    return {
-      resident,
-      caches: new JobCaches({ trees, blobs: fake, names: cacheNamesIn(core.state, logger), resident, logger }),
-    };
-  };
-  /** An empty work folder. */
-  const makeWork = async (name: string): Promise<string> => {
-    await mkdir(join(folder, name));
-    return join(folder, name);
-  };
-  const names = () => [...core.replica.state.names.values()];
-  return {
-    ...(await start()),
-    start,
-    kept,
-    room,
-    blobs,
-    core,
-    trees,
-    fake,
-    folder,
-    names,
-    makeWork,
-    logged: () => lines.join(''),
-  };
-}
+import { jobWith, never, openCaches } from './open-caches.ts';
 
 describe('the caches of jobs', () => {
   it('are found by the next job of the project, which may change them', async () => {
@@ -111,8 +44,8 @@ describe('the caches of jobs', () => {
     expect(await readdir(second)).toEqual(['deep']);
     const file = join(second, 'deep/[deps]/bin/run');
     expect((await lstat(file)).mode & 0o777).toBe(0o755);
+    expect(await readFile(file, 'utf8')).toBe('#!/bin/sh');
     await writeFile(file, 'changed');
-    expect(await readFile(join(cached, 'bin/run'), 'utf8')).toBe('#!/bin/sh');
     expect((await readdir(folder)).toSorted()).toEqual(['files', 'first', 'second']);
   });
 
@@ -133,25 +66,28 @@ describe('the caches of jobs', () => {
   });
 
   it('store only the files that have changed, unless they could not be restored', async () => {
-    const { blobs, caches, makeWork } = await openCaches();
+    const { blobs, caches, forgetFolders, makeWork } = await openCaches();
     const job = jobWith([{ key: 'k', path: 'deps' }]);
-    const work = await makeWork('work');
-    await mkdir(join(work, 'deps'));
+    const storeFiles = async (...files: string[]) => {
+      const work = await makeWork(randomUUID());
+      await mkdir(join(work, 'deps'));
+      for (const name of files) await writeFile(join(work, 'deps', name), name);
+      return caches.store(job, work, 'succeeded');
+    };
     const [stored, { putMany }] = [[] as string[], blobs];
     blobs.putMany = (some, options) => {
       for (const { kind, bytes } of some) if (kind === 'file') stored.push(Buffer.from(bytes).toString());
       return putMany(some, options);
     };
-    for (const name of ['a', 'b']) {
-      await writeFile(join(work, 'deps', name), name);
-      await caches.store(job, work, 'succeeded');
-    }
+    await storeFiles('a');
+    await storeFiles('a', 'b');
+    await forgetFolders();
     expect(stored).toEqual(['a', 'b']);
     blobs.readMany = () => Promise.reject(new Fault('corrupt', 'lost'));
     await caches.restore(job, await makeWork('next'), never);
     vi.spyOn(blobs, 'putMany').mockRejectedValueOnce(new Fault('peerUnreachable', 'cut'));
-    expect(await caches.store(job, work, 'succeeded')).toContain('cut');
-    for (let run = 0; run < 2; run += 1) await caches.store(job, work, 'succeeded');
+    expect(await storeFiles('a', 'b')).toContain('cut');
+    for (let run = 0; run < 2; run += 1) await storeFiles('a', 'b');
     expect(stored).toEqual(['a', 'b', 'a', 'b']);
   });
 
@@ -167,6 +103,8 @@ describe('the caches of jobs', () => {
     await caches.restore(jobWith(wanted, 'another'), other, never);
     for (const key of ['deps-2 (protected)', 'deps-2-protected (server)'])
       await caches.restore(jobWith(wanted.map((one) => ({ ...one, key }))), other, never);
+    await mkdir(join(first, 'deps'));
+    await writeFile(join(first, 'deps/a'), 'a');
     await caches.store(jobWith([{ key: 'main (protected)', path: 'deps' }]), first, 'succeeded');
     await caches.restore(jobWith([{ key: 'branch', path: 'deps', fallback: ['main'] }]), other, never);
     expect([await readdir(same), await readdir(other)]).toEqual([['deps'], []]);
@@ -214,14 +152,14 @@ describe('the caches of jobs', () => {
     const { caches, core, makeWork } = await openCaches();
     const job = jobWith([{ key: 'k', path: 'deps' }]);
     const work = await makeWork('work');
-    await mkdir(join(work, 'deps'));
-    const changes = () => core.proposed.filter(({ kind }) => kind === 'changeNames').length;
-    await writeFile(join(work, 'deps/a'), 'a');
-    for (let run = 0; run < 2; run += 1) await caches.store(job, work, 'succeeded');
-    expect(changes()).toBe(1);
-    await writeFile(join(work, 'deps/a'), 'b');
-    await caches.store(job, work, 'succeeded');
-    expect(changes()).toBe(2);
+    const changes = [];
+    for (const text of ['a', 'a', 'b']) {
+      await mkdir(join(work, 'deps'));
+      await writeFile(join(work, 'deps/a'), text);
+      await caches.store(job, work, 'succeeded');
+      changes.push(core.proposed.filter(({ kind }) => kind === 'changeNames').length);
+    }
+    expect(changes).toEqual([1, 1, 2]);
   });
 });
 
@@ -266,13 +204,14 @@ describe('a job runs without a cache', () => {
     ['whose path is among the inputs', 'taken'],
     ['whose path leads through a link of the inputs', 'linked'],
   ])('%s, and leaves nothing of it', async (_what, kind) => {
-    const { caches, core, fake, folder, makeWork, logged } = await openCaches();
+    const { caches, core, fake, folder, forgetFolders, makeWork, logged } = await openCaches();
     const job = jobWith([{ key: 'k', path: 'deep/deps' }]);
     const [first, next] = [await makeWork('first'), await makeWork('next')];
     await mkdir(join(first, 'deep/deps'), { recursive: true });
     await writeFile(join(first, 'deep/deps/a'), 'cached');
     await caches.store(job, first, 'succeeded');
     await rm(first, { recursive: true });
+    await forgetFolders();
     const outside = await makeWork('outside');
     if (kind === 'lost') fake.stored.delete(new FakeBlobs().add(Buffer.from('cached')));
     if (kind === 'blob') core.replica.local(changeNames([CACHE_SPACE, 'web', 'k']));
@@ -297,6 +236,7 @@ describe('the spec of a job', () => {
     [{ key: '', path: 'x' }, 'caches[0].key'],
     [{ key: 'k', path: 'x', ttl: 'soon' }, 'caches[0].ttl'],
     [{ key: 'k', path: 'x', mode: 'never' }, 'caches[0].mode'],
+    [{ key: 'k', path: 'x', mode: 'resident', keepTimes: true }, 'caches'],
   ])('cannot have the cache %j', (cache, field) => {
     const spec = { command: ['true'], caches: [cache] };
     expect(() => checkJobSpec(spec)).toThrow(expect.objectContaining({ details: { field } }));
@@ -343,6 +283,13 @@ describe('resident caches', () => {
     expect(jobs.map(({ files }) => files)).toEqual([[], ['a', 'b', 'c'], ['a']]);
     await jobs[1]?.end();
     expect(names()).toMatchObject([{ bytes: 210 }]);
+  });
+
+  it('share no file with the blobs', async () => {
+    const { begin } = await openMachine();
+    await (await begin()).end({ large: 500_000 });
+    const { deps } = await begin();
+    expect((await lstat(join(deps, 'large'))).nlink).toBe(1);
   });
 
   it('are not replaced by the folder of a job that had nothing to do', async () => {
@@ -409,13 +356,13 @@ describe('resident caches', () => {
   });
 
   it('leave a full machine, those of the largest project first, and expire', async () => {
-    const { begin, kept, resident, room } = await openMachine();
+    const { begin, kept, folders, room } = await openMachine();
     await (await begin('small')).end({ a: 100 });
     await (await begin('large')).end({ a: 500_000 });
     room.total = 1_000_000;
-    await resident.trim(Date.now());
+    await folders.trim(Date.now());
     expect(await readdir(kept)).toEqual([expect.stringContaining('-100-')]);
-    await resident.trim(Date.now() + LIMITS.residentCacheTtlMs + 1);
+    await folders.trim(Date.now() + LIMITS.residentCacheTtlMs + 1);
     expect(await readdir(kept)).toEqual([]);
   });
 });

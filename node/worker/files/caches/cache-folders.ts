@@ -3,13 +3,14 @@ import { lstat, mkdir, readdir, rename } from 'node:fs/promises';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import { LIMITS } from '../../../src/base/limits.ts';
-import type { ContentName } from '../../../src/content/content-name.ts';
-import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { AMPLE, diskUsage, type Room, shareInBytes } from '../../platform/fs/disk-room.ts';
-import { readTool } from '../../platform/run-tool.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { ContentName } from '../../../../src/content/content-name.ts';
+import type { JobCache } from '../../../../src/jobs/caches.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { AMPLE, diskUsage, type Room, shareInBytes } from '../../../platform/fs/disk-room.ts';
+import { readTool } from '../../../platform/run-tool.ts';
 
-export interface ResidentCachesDependencies {
+export interface CacheFoldersDependencies {
   readonly room: (path: string) => Room;
   /** Also removes folders that are read-only or belong to a user of an image. */
   readonly removeFolder: (path: string) => Promise<void>;
@@ -17,12 +18,24 @@ export interface ResidentCachesDependencies {
 }
 
 /** A folder belongs to one version of a stored cache, so that replacing or removing that reaches all machines. */
-interface CacheIdentity extends Pick<ContentName, 'project' | 'name' | 'changedAt'> {
+export interface CacheIdentity extends Pick<ContentName, 'project' | 'name' | 'changedAt'> {
   /**
    * Only jobs that are isolated in the same way share a folder. Unlike a copy, it can hold a setuid program, or a link to
    * an input of other projects, which the root of an image could change.
    */
   readonly spec: Pick<JobSpec, 'isolation' | 'image'>;
+  /** These fields decide what the folder has in common with the stored cache. */
+  readonly cache: Pick<JobCache, 'mode' | 'keepTimes'>;
+}
+
+/** What is known about the files of a folder that is to be kept. */
+export interface FolderContents {
+  /** The sizes of its files. */
+  readonly bytes: number;
+  /** Absent: it is measured later. */
+  readonly diskBytes?: number;
+  /** As `fingerprintOf`. Absent for a resident cache, whose folder may differ from the stored one. */
+  readonly fingerprint?: string;
 }
 
 interface Folder {
@@ -34,6 +47,7 @@ interface Folder {
   /** The sizes of its files. */
   readonly bytes: number;
   readonly usedAt: number;
+  readonly fingerprint: string;
   /** Null: it has not been measured yet. */
   diskBytes: number | null;
 }
@@ -41,28 +55,28 @@ interface Folder {
 export const TRIM_EVERY_MS = 60_000;
 const MACHINE_SHARE = { part: 0.1, bytes: LIMITS.machineCacheBytes };
 /** The name of a folder has all that a restarted node must know. Anything else is to be removed. */
-const FOLDER_NAME = /^(\w+)-(\w+)-(\d+)-(\d+)-(\d+)\./;
+const FOLDER_NAME = /^(\w+)-(\w+)-(\d+)-(\d+)-(\d+)\.([\w-]+)$/;
 
 /**
- * The folders of resident caches that no job uses at present. A folder is renamed into one job and back, so there are as
+ * The folders of caches that no job uses at present. A folder is renamed into one job and back, so there are as
  * many of one cache as jobs have used it at the same time.
  */
-export class ResidentCaches {
-  readonly #dependencies: ResidentCachesDependencies;
+export class CacheFolders {
+  readonly #dependencies: CacheFoldersDependencies;
   readonly #root: string;
   readonly #folders = new Set<Folder>();
   /** The names of folders that have yet to be removed. */
   readonly #unwanted = new Set<string>();
   #trimming: Promise<void> | null = null;
 
-  private constructor(dependencies: ResidentCachesDependencies, root: string) {
+  private constructor(dependencies: CacheFoldersDependencies, root: string) {
     this.#dependencies = dependencies;
     this.#root = root;
   }
 
   /** @param root on the file system of the jobs' folders @throws a system error */
-  static async open(dependencies: ResidentCachesDependencies, root: string): Promise<ResidentCaches> {
-    const caches = new ResidentCaches(dependencies, root);
+  static async open(dependencies: CacheFoldersDependencies, root: string): Promise<CacheFolders> {
+    const caches = new CacheFolders(dependencies, root);
     await mkdir(root, { recursive: true, mode: 0o700 });
     for (const name of await readdir(root)) caches.#add(name);
     // Nothing flushes their files, so a machine that has lost its power may have only parts of them.
@@ -71,36 +85,41 @@ export class ResidentCaches {
     return caches;
   }
 
-  /** Moves the largest folder of a cache to a path. @returns false if there is none */
-  async take(identity: CacheIdentity, path: string): Promise<boolean> {
+  /** Moves the largest folder of a cache to a path. @returns its fingerprint, or null if there is none */
+  async take(identity: CacheIdentity, path: string): Promise<string | null> {
     const wanted = hashOf(identity);
     for (const folder of this.#folders)
       if (folder.cache === wanted && folder.version !== identity.changedAt) await this.#discard(folder);
     const [largest] = [...this.#folders].filter(({ cache }) => cache === wanted).sort((a, b) => b.bytes - a.bytes);
-    if (largest === undefined) return false;
+    if (largest === undefined) return null;
     this.#folders.delete(largest);
     try {
       await rename(join(this.#root, largest.name), path);
-      return true;
+      return largest.fingerprint;
     } catch {
       this.#unwanted.add(largest.name);
-      return false;
+      return null;
     }
   }
 
-  /** Takes a folder away from a job that has ended. @throws a system error */
-  async keep(identity: CacheIdentity, bytes: number, path: string): Promise<void> {
-    const parts = [hash('sha256', identity.project), hashOf(identity), identity.changedAt, bytes, Date.now()];
-    const name = `${parts.join('-')}.${randomUUID()}`;
+  /** Takes a folder away from a job that has ended. Only the latest version of a cache stays. @throws a system error */
+  async keep(identity: CacheIdentity, contents: FolderContents, path: string): Promise<void> {
+    const { bytes, diskBytes = null, fingerprint = randomUUID() } = contents;
+    const wanted = hashOf(identity);
+    const parts = [hash('sha256', identity.project), wanted, identity.changedAt, bytes, Date.now()];
+    const name = `${parts.join('-')}.${fingerprint}`;
     await rename(path, join(this.#root, name));
-    if ((await lstat(join(this.#root, name))).isDirectory()) this.#add(name);
+    if ((await lstat(join(this.#root, name))).isDirectory()) this.#add(name, diskBytes);
     else this.#unwanted.add(name);
+    const siblings = [...this.#folders].filter(({ cache }) => cache === wanted);
+    const latest = Math.max(...siblings.map(({ version }) => version));
+    for (const folder of siblings) if (folder.version < latest) await this.#discard(folder);
   }
 
   /** Removes folders that are old, exceed the limits, or leave too little of the disk. Never rejects. */
   trim(now: number): Promise<void> {
     this.#trimming ??= this.#trim(now)
-      .catch((err: unknown) => this.#dependencies.logger.warn({ err }, 'resident caches could not be removed'))
+      .catch((err: unknown) => this.#dependencies.logger.warn({ err }, 'the folders of caches could not be removed'))
       .finally(() => (this.#trimming = null));
     return this.#trimming;
   }
@@ -145,16 +164,18 @@ export class ResidentCaches {
     );
   }
 
-  #add(name: string): void {
-    const [, project, cache, ...numbers] = FOLDER_NAME.exec(name) ?? [];
-    const [version = 0, bytes = 0, usedAt = 0] = numbers.map(Number);
+  #add(name: string, diskBytes: number | null = null): void {
+    const [, project, cache, ...rest] = FOLDER_NAME.exec(name) ?? [];
+    const [version = 0, bytes = 0, usedAt = 0] = rest.map(Number);
+    const fingerprint = rest.at(-1) ?? '';
     if (project === undefined || cache === undefined) this.#unwanted.add(name);
-    else this.#folders.add({ name, project, cache, version, bytes, usedAt, diskBytes: null });
+    else this.#folders.add({ name, project, cache, version, bytes, usedAt, fingerprint, diskBytes });
   }
 }
 
-function hashOf({ project, name, spec }: CacheIdentity): string {
-  return hash('sha256', JSON.stringify([project, name, spec.isolation, spec.image]));
+function hashOf({ project, name, spec, cache }: CacheIdentity): string {
+  const form = cache.mode === 'resident' ? [] : [cache.keepTimes === true];
+  return hash('sha256', JSON.stringify([project, name, spec.isolation, spec.image, ...form]));
 }
 
 function sizeOf(folders: readonly Folder[]): number {

@@ -1,0 +1,60 @@
+// The place of a cache in the work folder of a job.
+import type { Stats } from 'node:fs';
+import { lstat, mkdir, realpath, rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { namesOfPath } from '../../../../src/jobs/caches.ts';
+import { findOutputs } from '../../../blobs/trees/find-outputs.ts';
+import type { CacheOfJob } from './stored-caches.ts';
+
+export function folderOf({ work, cache }: CacheOfJob): string {
+  return join(work, ...namesOfPath(cache.path));
+}
+
+/** Null if the job has left no folder there, or if its path leads through a symbolic link. */
+export async function statFolder({ work, cache }: CacheOfJob): Promise<Stats | null> {
+  let path = work;
+  let stats: Stats | null = null;
+  for (const name of namesOfPath(cache.path)) {
+    path = join(path, name);
+    stats = await lstat(path).catch(() => null);
+    if (stats?.isDirectory() !== true) return null;
+  }
+  return stats;
+}
+
+/** The inputs may contain symbolic links, through which nothing may be written. @throws Rejection; a system error */
+export async function moveInto({ work, cache: { path } }: CacheOfJob, folder: string): Promise<void> {
+  const parents = [...namesOfPath(path)];
+  const last = parents.pop() ?? '';
+  let parent = work;
+  for (const name of parents) {
+    parent = join(parent, name);
+    await mkdir(parent).catch(ignoreExisting);
+    if (!(await lstat(parent)).isDirectory()) throw inTheWay(path);
+  }
+  // An empty folder is replaced.
+  await rename(folder, join(parent, last)).catch((error: NodeJS.ErrnoException) => {
+    throw ['ENOTEMPTY', 'EEXIST', 'ENOTDIR'].includes(error.code ?? '') ? inTheWay(path) : error;
+  });
+}
+
+/** Whether any output of the job is in the folder of the cache. @throws as `findOutputs` */
+export async function hasOutputs({ job, work, cache }: CacheOfJob): Promise<boolean> {
+  const root = await realpath(work);
+  const prefix = join(root, ...namesOfPath(cache.path), '/');
+  for await (const entry of findOutputs({ work: root, outputs: null, patterns: job.spec.outputs ?? [] })) {
+    // The path of an output may lead through a link, but its source does not.
+    const source = entry.kind === 'file' ? entry.source : join(root, entry.path, '/');
+    if (source.startsWith(prefix)) return true;
+  }
+  return false;
+}
+
+function ignoreExisting(error: NodeJS.ErrnoException): void {
+  if (error.code !== 'EEXIST') throw error;
+}
+
+function inTheWay(path: string): Rejection {
+  return new Rejection('conflict', `the inputs of the job, or another cache, are at ${path}`);
+}

@@ -1,0 +1,40 @@
+import type { Stats } from 'node:fs';
+import type { ContentName } from '../../../../src/content/content-name.ts';
+import type { AttemptEnd } from '../../../../src/jobs/job.ts';
+import type { CacheFolders, CacheIdentity } from './cache-folders.ts';
+import type { CacheOfJob, StoredCaches } from './stored-caches.ts';
+
+export interface CachePolicyDependencies {
+  readonly stored: StoredCaches;
+  readonly folders: Pick<CacheFolders, 'take' | 'keep'>;
+  /** Also removes folders that are read-only or belong to a user of an image. */
+  readonly removeFolder: (path: string) => Promise<void>;
+}
+
+/** A cache of a job whose attempt has ended. */
+export interface EndedCache extends CacheOfJob {
+  /** After a lost attempt, its processes may still run, or the machine may have lost what they wrote. */
+  readonly outcome: AttemptEnd['outcome'];
+  /** Whether the spec asks to store the cache after this outcome. */
+  readonly isToStore: boolean;
+  /** Whether a folder of the job is out of the reach of all processes that have fewer rights than this one. */
+  readonly isPrivate: (folder: Stats) => boolean;
+}
+
+/** Moves the folder of a cache from its job to the machine. @throws Fault; Rejection; a system error */
+export type KeepFolder = () => Promise<void>;
+
+/** Decides which folders of caches a machine passes from job to job, and when they are stored. */
+export interface CachePolicy {
+  /**
+   * Puts a cache into the work folder.
+   * @param staging an unused path on the same file system, which the caller removes
+   */
+  restore(used: CacheOfJob, found: ContentName, staging: string, signal: AbortSignal): Promise<void>;
+  /** @returns what remains to be done once all caches of the job are stored, because one may contain another */
+  store(ended: EndedCache): Promise<KeepFolder | null>;
+}
+
+export function identityOf({ job, cache }: CacheOfJob, { project, name, changedAt }: ContentName): CacheIdentity {
+  return { project, name, changedAt, spec: job.spec, cache };
+}

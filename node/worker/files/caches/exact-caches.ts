@@ -1,0 +1,171 @@
+import { chmodSync, lstatSync, type Stats } from 'node:fs';
+import { lstat, readlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { LRUCache } from 'lru-cache';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { ContentName } from '../../../../src/content/content-name.ts';
+import { UserOutputs } from '../../../blobs/trees/user-outputs.ts';
+import { folderOf, hasOutputs, moveInto, statFolder } from './cache-place.ts';
+import {
+  type CachePolicy,
+  type CachePolicyDependencies,
+  type EndedCache,
+  identityOf,
+  type KeepFolder,
+} from './cache-policy.ts';
+import { findTouched, fingerprintOf, type Listing, listFolder, untilChangesShow } from './folder-listing.ts';
+import {
+  applyAttributeList,
+  copyHardLinks,
+  FOLDER_MODE,
+  isHardLinked,
+  ownAttributes,
+  setAttributes,
+  treeAttributes,
+  type WantedAttributes,
+} from './set-attributes.ts';
+import type { CacheOfJob } from './stored-caches.ts';
+
+/** A folder that has the contents of a stored cache. */
+interface Copy {
+  readonly of: ContentName;
+  readonly listing: Listing;
+}
+
+const BLOCK_BYTES = 512;
+
+/**
+ * Caches of which a job gets exactly what is stored. A folder stays on the machine only while it equals the stored tree:
+ * after a job that has not changed it, or whose changes were stored. Such a cache then costs two listings of its folder,
+ * instead of writing and hashing every file.
+ */
+export class ExactCaches implements CachePolicy {
+  readonly #dependencies: CachePolicyDependencies;
+  /** What running jobs have got, by `lentKey`. The folder of a job that is missing here counts as changed. */
+  readonly #lent = new LRUCache<string, Copy>({
+    maxSize: LIMITS.treeEntries,
+    sizeCalculation: ({ listing }) => Math.max(1, listing.size),
+  });
+
+  constructor(dependencies: CachePolicyDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  async restore(used: CacheOfJob, found: ContentName, staging: string, signal: AbortSignal): Promise<void> {
+    const listing = (await this.#take(used, found, staging)) ?? (await this.#fetch(used, found, staging, signal));
+    await untilChangesShow(listing, () => {
+      chmodSync(staging, FOLDER_MODE);
+      return lstatSync(staging).ctimeMs;
+    });
+    await moveInto(used, staging);
+    this.#lent.set(lentKey(used), { of: found, listing });
+  }
+
+  async store(ended: EndedCache): Promise<KeepFolder | null> {
+    const { stored } = this.#dependencies;
+    const lent = this.#lent.get(lentKey(ended));
+    this.#lent.delete(lentKey(ended));
+    if (ended.outcome === 'lost' || (lent === undefined && !ended.isToStore)) return null;
+    const { listing, mayStay } = await inspect(ended);
+    if (listing !== null && lent !== undefined && mayStay && (await this.#isUnchanged(ended, lent, listing))) {
+      const name = ended.isToStore ? await stored.renew(ended, lent.of.digest) : lent.of;
+      const asLent: WantedAttributes = (stats, path) => ownAttributes(lent.listing.get(path) ?? stats);
+      if (name !== null) return () => this.#keep(ended, { of: name, listing }, asLent);
+    }
+    if (!ended.isToStore) return null;
+    const digest = await stored.store(ended, ended.cache.keepTimes === true ? listing : null);
+    return listing !== null && mayStay ? () => this.#keepStored(ended, digest, listing) : null;
+  }
+
+  /** @returns null if the machine has no intact folder of the cache */
+  async #take(used: CacheOfJob, found: ContentName, folder: string): Promise<Listing | null> {
+    const fingerprint = await this.#dependencies.folders.take(identityOf(used, found), folder);
+    if (fingerprint === null) return null;
+    // A plain process may have left a daemon that still writes to the folder.
+    const listing = await listFolder(folder).catch(() => null);
+    if (listing !== null && fingerprintOf(listing, found.digest) === fingerprint) return listing;
+    await this.#dependencies.removeFolder(folder);
+    return null;
+  }
+
+  async #fetch({ cache }: CacheOfJob, found: ContentName, folder: string, signal: AbortSignal): Promise<Listing> {
+    await this.#dependencies.stored.fetch(found, folder, signal);
+    const listing = await listFolder(folder);
+    return cache.keepTimes === true ? await applyAttributeList(folder, listing) : listing;
+  }
+
+  async #isUnchanged(used: CacheOfJob, lent: Copy, listing: Listing): Promise<boolean> {
+    const touched = findTouched(lent.listing, listing);
+    if (touched === null) return false;
+    return await this.#dependencies.stored.hasSameContents(lent.of.digest, folderOf(used), touched).catch(() => false);
+  }
+
+  /** @param earlier the listing from before the folder was stored */
+  async #keepStored(used: CacheOfJob, digest: string, earlier: Listing): Promise<void> {
+    const { stored } = this.#dependencies;
+    const folder = folderOf(used);
+    const current = await stored.current(used);
+    if (current?.digest !== digest) return;
+    const listing = await listFolder(folder);
+    // Storing touches only the large files, which it links to their blobs.
+    const touched = findTouched(earlier, listing);
+    if (touched === null || !touched.every((path) => (listing.get(path)?.nlink ?? 0) > 1)) return;
+    // Storing also makes links relative that lead into the work folder.
+    if (!(await stored.hasSameContents(digest, folder, await findAbsoluteLinks(folder, listing)))) return;
+    await this.#keep(used, { of: current, listing }, used.cache.keepTimes === true ? ownAttributes : treeAttributes);
+  }
+
+  async #keep(used: CacheOfJob, copy: Copy, wanted: WantedAttributes): Promise<void> {
+    // A node that restarts before the end of the attempt is committed collects the outputs again.
+    if (await hasOutputs(used)) return;
+    const folder = folderOf(used);
+    const listing = await setAttributes(folder, await copyHardLinks(folder, copy.listing), wanted);
+    const contents = {
+      bytes: copy.of.bytes,
+      diskBytes: listing.values().reduce((sum, { blocks }) => sum + blocks * BLOCK_BYTES, 0),
+      fingerprint: fingerprintOf(listing, copy.of.digest),
+    };
+    chmodSync(folder, FOLDER_MODE);
+    await this.#dependencies.folders.keep(identityOf(used, copy.of), contents, folder);
+  }
+}
+
+function lentKey({ job, cache }: CacheOfJob): string {
+  return `${job.id} ${cache.path}`;
+}
+
+/** Lists the folder that a job has left. The listing is null if it is not needed, or if it cannot be made. */
+async function inspect(ended: EndedCache): Promise<{ readonly listing: Listing | null; readonly mayStay: boolean }> {
+  const { work, cache, isPrivate, isToStore } = ended;
+  const top = await statFolder(ended);
+  if (top === null) return { listing: null, mayStay: false };
+  const owner = await lstat(work);
+  // Without root, this process cannot move or change the files of an image's other users.
+  const isMovable = isPrivate(owner) && isPrivate(top) && [0, top.uid].includes(process.getuid?.() ?? 0);
+  if (!isMovable && !(isToStore && cache.keepTimes === true)) return { listing: null, mayStay: false };
+  const guard = isPrivate(owner) ? undefined : new UserOutputs({ work, outputs: null });
+  const listing = await listFolder(folderOf(ended), guard).catch(() => null);
+  return { listing, mayStay: listing !== null && isMovable && isWorthKeeping(listing, owner) };
+}
+
+/** @param owner the work folder, which belongs to the user of the job */
+function isWorthKeeping(listing: Listing, owner: Stats): boolean {
+  const users = [owner.uid, process.getuid?.()];
+  const groups = [owner.gid, process.getgid?.()];
+  let bytes = 0;
+  let links = 0;
+  for (const stats of listing.values()) {
+    // No copy of the stored cache would have another owner.
+    if (!users.includes(stats.uid) || !groups.includes(stats.gid)) return false;
+    if (isHardLinked(stats)) links += 1;
+    bytes += stats.size;
+  }
+  return bytes <= LIMITS.residentCacheBytes && links <= LIMITS.cacheHardLinks;
+}
+
+async function findAbsoluteLinks(folder: string, listing: Listing): Promise<readonly string[]> {
+  const paths: string[] = [];
+  for (const [path, stats] of listing)
+    if (stats.isSymbolicLink() && (await readlink(join(folder, path))).startsWith('/')) paths.push(path);
+  return paths;
+}

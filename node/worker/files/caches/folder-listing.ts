@@ -1,0 +1,96 @@
+// Finds out whether the folder of a cache has changed, without reading its files.
+import { createHash } from 'node:crypto';
+import { closeSync, constants, lstatSync, openSync, readdirSync, type Stats } from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { sleep } from '../../../../src/async/sleep.ts';
+import { expectWithin } from '../../../../src/content/cas/tree.ts';
+import { pathOf, type UserOutputs } from '../../../blobs/trees/user-outputs.ts';
+
+/** The entries below a folder by their relative paths, each folder before its contents. */
+export type Listing = ReadonlyMap<string, Stats>;
+
+/** Synchronous calls are many times faster than others, so they only yield to the event loop after this many entries. */
+export const ENTRIES_PER_TURN = 256;
+const OPEN_FOLDER = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
+const CLOCK_POLL_MS = 2;
+/** No file system has a coarser clock. */
+const CLOCK_TICK_MAX_MS = 2_000;
+
+/**
+ * Does not follow symbolic links.
+ * @param guard is needed if processes of another user can still replace folders by links
+ * @throws Rejection `tooLarge`, `invalidTree`; a system error
+ */
+export async function listFolder(root: string, guard?: Pick<UserOutputs, 'expectAt'>): Promise<Listing> {
+  const listing = new Map<string, Stats>();
+  const prefixes = [''];
+  // The loop also visits the folders that it adds.
+  for (const prefix of prefixes) {
+    const path = `${root}/${prefix}`.slice(0, -1);
+    const handle = guard === undefined ? null : openSync(path, OPEN_FOLDER);
+    try {
+      if (handle !== null) guard?.expectAt(handle, path);
+      const folder = handle === null ? path : pathOf(handle);
+      for (const name of readdirSync(folder).sort()) {
+        const stats = lstatSync(`${folder}/${name}`);
+        listing.set(prefix + name, stats);
+        if (stats.isDirectory()) prefixes.push(`${prefix}${name}/`);
+        if (listing.size % ENTRIES_PER_TURN === 0) await nextTurn();
+      }
+    } finally {
+      if (handle !== null) closeSync(handle);
+    }
+    expectWithin('treeEntries', listing.size);
+  }
+  return listing;
+}
+
+/**
+ * Compares two listings of a folder. A process can set every time of a file except that of its last change, so a file is
+ * unchanged if it has kept that. Otherwise only its contents can show it, since it may just have a new owner or link.
+ * The times of folders do not count, because they change whenever a tool writes a temporary file.
+ * @returns the paths of the files and links that may have changed, or null if the folder has certainly changed
+ */
+export function findTouched(before: Listing, after: Listing): readonly string[] | null {
+  if (before.size !== after.size) return null;
+  const touched: string[] = [];
+  for (const [path, now] of after) {
+    const earlier = before.get(path);
+    if (earlier?.mode !== now.mode) return null;
+    if (now.isDirectory()) continue;
+    if (earlier.size !== now.size || (now.isFile() && earlier.mtimeMs !== now.mtimeMs)) return null;
+    if (earlier.ino !== now.ino || earlier.ctimeMs !== now.ctimeMs) touched.push(path);
+  }
+  return touched;
+}
+
+/** A short record that the folder with this listing had the contents of the stored tree with this digest. */
+export function fingerprintOf(listing: Listing, digest: string): string {
+  const hash = createHash('sha256').update(digest);
+  const numbers = new Float64Array(4 * listing.size);
+  let at = 0;
+  for (const stats of listing.values()) {
+    // A symbolic link cannot be rewritten, and its time changes when a hard link to it is removed with its job.
+    numbers.set([stats.ino, stats.mode, stats.size, stats.isSymbolicLink() ? 0 : stats.ctimeMs], at);
+    at += 4;
+  }
+  return hash
+    .update([...listing.keys()].join('\0'))
+    .update(numbers)
+    .digest('hex');
+}
+
+/**
+ * The clock of a file system is coarse, so a file that is changed again within one tick keeps its time. This waits until
+ * every change will show.
+ * @param readClock returns the time that a change would get now
+ * @throws Error if the clock stands still
+ */
+export async function untilChangesShow(listing: Listing, readClock: () => number): Promise<void> {
+  const times = new Set<number>();
+  for (const stats of listing.values()) if (!stats.isDirectory()) times.add(stats.ctimeMs);
+  for (let waitedMs = 0; times.has(readClock()); waitedMs += CLOCK_POLL_MS) {
+    if (waitedMs > CLOCK_TICK_MAX_MS) throw new Error('the clock of the file system does not advance');
+    await sleep(CLOCK_POLL_MS);
+  }
+}

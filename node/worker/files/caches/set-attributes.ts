@@ -1,0 +1,116 @@
+// Gives the files of a cache the same modes and times, whether they come from the stored tree or from an earlier job.
+import { randomUUID } from 'node:crypto';
+import { chmodSync, constants, createReadStream, lstatSync, type Stats, utimesSync } from 'node:fs';
+import { copyFile, mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import {
+  CACHE_ATTRIBUTES,
+  type FileAttributes,
+  formatAttributes,
+  parseAttributes,
+} from '../../../../src/gitlab/job/file-attributes.ts';
+import { type FileKind, fileMode, modificationTime } from '../../../blobs/trees/file-kinds.ts';
+import { ENTRIES_PER_TURN, type Listing } from './folder-listing.ts';
+
+/** The attributes that a file or folder is to have. */
+export type WantedAttributes = (stats: Stats, path: string) => FileAttributes;
+
+export const FOLDER_MODE = 0o755;
+const PERMISSION_BITS = 0o777;
+/** With setuid, setgid and sticky, which no restored file has. */
+const MODE_BITS = 0o7777;
+const RESTORED_TIME = new Date(modificationTime('cache') * 1000);
+
+/** What a cache with `keepTimes` keeps. */
+export function ownAttributes({ mode, mtime }: Stats): FileAttributes {
+  return { permissions: mode & PERMISSION_BITS, mtime };
+}
+
+/** What a copy of the stored tree would have. */
+export function treeAttributes(stats: Stats): FileAttributes {
+  if (stats.isDirectory()) return { permissions: FOLDER_MODE, mtime: stats.mtime };
+  return { permissions: fileMode(kindOf(stats), 'cache'), mtime: RESTORED_TIME };
+}
+
+function kindOf({ mode }: Stats): FileKind {
+  const isExecutable = (mode & constants.S_IXUSR) !== 0;
+  if ((mode & constants.S_IROTH) === 0) return isExecutable ? 'privateExecutable' : 'private';
+  return isExecutable ? 'executable' : 'plain';
+}
+
+/**
+ * Changes the entries that lack the wanted attributes. No other user may be able to change the folder.
+ * @returns the listing afterwards
+ * @throws a system error
+ */
+export async function setAttributes(folder: string, listing: Listing, wanted: WantedAttributes): Promise<Listing> {
+  const result = new Map(listing);
+  let changed = 0;
+  // Contents come first, because their folder may lose the permission to reach them.
+  for (const [path, stats] of [...listing].reverse()) {
+    if (stats.isSymbolicLink()) continue;
+    const { permissions, mtime } = wanted(stats, path);
+    const hasMode = (stats.mode & MODE_BITS) === permissions;
+    const hasTime = Math.abs(stats.mtimeMs - mtime.getTime()) < 1;
+    if (hasMode && hasTime) continue;
+    const entry = `${folder}/${path}`;
+    if (!hasTime) utimesSync(entry, mtime, mtime);
+    if (!hasMode) chmodSync(entry, permissions);
+    result.set(path, lstatSync(entry));
+    if ((changed += 1) % ENTRIES_PER_TURN === 0) await nextTurn();
+  }
+  return result;
+}
+
+export function isHardLinked(stats: Stats): boolean {
+  return stats.isFile() && stats.nlink > 1;
+}
+
+/**
+ * Replaces hard links by copies. The other link may be an input of other jobs, or a blob, because storing a large file
+ * links it. No other user may be able to change the folder.
+ * @returns the listing afterwards
+ * @throws a system error
+ */
+export async function copyHardLinks(folder: string, listing: Listing): Promise<Listing> {
+  const result = new Map(listing);
+  for (const [path, stats] of listing) {
+    if (!isHardLinked(stats)) continue;
+    const [file, parent] = [join(folder, path), dirname(path)];
+    const copy = join(folder, parent, randomUUID());
+    const { mode, mtime } = lstatSync(dirname(file));
+    chmodSync(dirname(file), FOLDER_MODE);
+    await copyFile(file, copy, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE);
+    utimesSync(copy, stats.mtime, stats.mtime);
+    await rename(copy, file);
+    chmodSync(dirname(file), mode);
+    utimesSync(dirname(file), mtime, mtime);
+    result.set(path, lstatSync(file));
+    if (listing.has(parent)) result.set(parent, lstatSync(dirname(file)));
+  }
+  return result;
+}
+
+/** Writes the list of a cache's modes and times into a new folder. @throws a system error */
+export async function writeAttributeList(folder: string, listing: Listing): Promise<void> {
+  const entries = listing.entries().filter(([, stats]) => !stats.isSymbolicLink());
+  const list = formatAttributes(new Map(entries.map(([path, stats]) => [path, ownAttributes(stats)])));
+  await mkdir(folder, { recursive: true });
+  await writeFile(join(folder, CACHE_ATTRIBUTES), list, { flag: 'wx' });
+}
+
+/**
+ * Applies and removes the list in a fresh copy of a stored tree. Caches of version 0.3 have none.
+ * @returns the listing afterwards
+ * @throws a system error
+ */
+export async function applyAttributeList(folder: string, listing: Listing): Promise<Listing> {
+  if (listing.get(CACHE_ATTRIBUTES)?.isFile() !== true) return listing;
+  const list = join(folder, CACHE_ATTRIBUTES);
+  const listed = await parseAttributes(createReadStream(list), listing);
+  await rm(list);
+  const rest = new Map(listing);
+  rest.delete(CACHE_ATTRIBUTES);
+  return await setAttributes(folder, rest, (stats, path) => listed.get(path) ?? ownAttributes(stats));
+}

@@ -1,0 +1,174 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { parseDuration } from '../../../../src/base/units.ts';
+import { type BlobName, formatName, isEmptyBlob, parseName } from '../../../../src/content/cas/digest.ts';
+import type { Directory } from '../../../../src/content/cas/directory.ts';
+import { TreeFolders } from '../../../../src/content/cas/tree.ts';
+import { CACHE_TTL, type ContentName } from '../../../../src/content/content-name.ts';
+import { type JobCache, namesOfPath, UNNAMED_MS } from '../../../../src/jobs/caches.ts';
+import type { Job } from '../../../../src/jobs/job.ts';
+import type { BlobStore } from '../../../blobs/api/blob-store.ts';
+import type { JobTrees } from '../../../blobs/api/job-trees.ts';
+import { readDirectory } from '../../../blobs/trees/read-directory.ts';
+import { describeAt, type ScannedEntry } from '../../../blobs/trees/scan-folder.ts';
+import { treeOf } from '../../../blobs/trees/tree-of-folder.ts';
+import type { CacheNames } from '../../control/control.ts';
+import { ENTRIES_PER_TURN, type Listing } from './folder-listing.ts';
+import { writeAttributeList } from './set-attributes.ts';
+
+export interface StoredCachesDependencies {
+  readonly trees: Pick<JobTrees, 'materialise' | 'keep'>;
+  readonly blobs: Pick<BlobStore, 'open'>;
+  readonly names: CacheNames;
+}
+
+/** One cache of one job. */
+export interface CacheOfJob {
+  readonly job: Pick<Job, 'id' | 'spec' | 'plan'>;
+  readonly cache: JobCache;
+  /** The work folder of the job. */
+  readonly work: string;
+}
+
+/** The caches as the cluster stores them: trees with a name. */
+export class StoredCaches {
+  readonly #dependencies: StoredCachesDependencies;
+  /** The digests of caches that could not be fetched, and so may lack blobs. */
+  readonly #suspect = new Set<string>();
+
+  constructor(dependencies: StoredCachesDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** What the key of the cache names at present, without fallbacks. */
+  current({ job, cache }: CacheOfJob): Promise<ContentName | null> {
+    return this.#dependencies.names.find(job.plan.project, { name: cache.key, fallbacks: [] });
+  }
+
+  isSuspect({ digest }: ContentName): boolean {
+    return this.#suspect.has(digest);
+  }
+
+  /** Copies a cache to a new folder. @throws as `JobTrees.materialise` */
+  async fetch({ digest }: ContentName, folder: string, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#dependencies.trees.materialise([{ root: parseName(digest), at: '' }], folder, signal, 'cache');
+      this.#suspect.delete(digest);
+    } catch (error) {
+      if (!signal.aborted) this.#suspect.add(digest);
+      throw error;
+    }
+  }
+
+  /** Delays the expiry of the cache if it is already stored with this digest. @returns null if it must be stored */
+  async renew(used: CacheOfJob, digest: string): Promise<ContentName | null> {
+    const current = await this.current(used);
+    if (current?.digest !== digest || current.ttlMs !== ttlMsOf(used.cache) || this.isSuspect(current)) return null;
+    this.#dependencies.names.recordUse(current);
+    return current;
+  }
+
+  /**
+   * Stores the folder of a job under the key of the cache.
+   * @param attributes the entries whose modes and times are stored too
+   * @returns the digest of its tree
+   * @throws Rejection `notFound` if it has no files; as `JobTrees.keep`
+   */
+  async store(used: CacheOfJob, attributes: Listing | null): Promise<string> {
+    const { job, cache } = used;
+    const before = await this.current(used);
+    const isWhole = before !== null && !this.isSuspect(before) && cache.mode !== 'write';
+    const { root, bytes } = await this.#putTree(used, attributes, isWhole ? parseName(before.digest) : null);
+    const digest = formatName(root);
+    const named = { project: job.plan.project, name: cache.key, digest, bytes, ttlMs: ttlMsOf(cache) };
+    const isNamed = cache.mode !== 'resident' && (await this.renew(used, digest)) !== null;
+    if (!isNamed) await this.#dependencies.names.set(named, job.id);
+    if (before !== null && !isWhole) this.#suspect.delete(before.digest);
+    return digest;
+  }
+
+  /** Whether these files and links of a folder are the same as in a stored tree. @throws Fault; Rejection */
+  async hasSameContents(digest: string, folder: string, paths: readonly string[]): Promise<boolean> {
+    if (paths.length === 0) return true;
+    const root = parseName(digest);
+    const folders = this.#openFolders();
+    const { entries } = await treeOf(describeAll(folder, paths), { digestFunction: root.function });
+    const byParent = Map.groupBy(entries, ({ path }) => path.slice(0, path.lastIndexOf('/') + 1));
+    for (const [prefix, siblings] of byParent) {
+      const parent = await folderAt(folders, root, namesOfPath(prefix));
+      if (parent === null) return false;
+      const { hashes, targets } = contentsOf(await folders.get(parent));
+      for (const entry of siblings) {
+        const name = entry.path.slice(prefix.length);
+        if (entry.kind === 'file' && hashes.get(name) === entry.digest.hash) continue;
+        if (entry.kind !== 'symlink' || targets.get(name) !== entry.target) return false;
+      }
+    }
+    return true;
+  }
+
+  /** @param stored a tree whose blobs need not be stored again */
+  async #putTree({ job, cache, work }: CacheOfJob, attributes: Listing | null, stored: BlobName | null) {
+    const segments = namesOfPath(cache.path);
+    // The list joins the tree from a folder of its own, because processes of the job may still control the work folder.
+    const outputs = attributes === null || attributes.size === 0 ? null : `${work}.attributes`;
+    try {
+      if (outputs !== null && attributes !== null) {
+        await rm(outputs, { recursive: true, force: true });
+        await writeAttributeList(join(outputs, ...segments), attributes);
+      }
+      const kept = await this.#dependencies.trees.keep({
+        work,
+        outputs,
+        patterns: [segments.join('/')],
+        keepUntil: Date.now() + UNNAMED_MS,
+        acknowledge: 'durable',
+        project: job.plan.project,
+        owner: { job: job.id, kind: 'cache' },
+        ...(stored !== null && { stored }),
+      });
+      const root = kept === null ? null : await folderAt(this.#openFolders(), parseName(kept.rootDigest), segments);
+      // An empty folder would replace what earlier jobs have stored.
+      if (kept === null || root === null || isEmptyBlob(root))
+        throw new Rejection('notFound', `${cache.path} is not a folder with files`);
+      return { root, bytes: kept.bytes };
+    } finally {
+      if (outputs !== null) await rm(outputs, { recursive: true, force: true });
+    }
+  }
+
+  #openFolders(): TreeFolders {
+    return new TreeFolders((name) => readDirectory(this.#dependencies.blobs, name));
+  }
+}
+
+function ttlMsOf({ ttl = CACHE_TTL }: JobCache): number {
+  return parseDuration(ttl);
+}
+
+/** Null when there is no folder at this path of the tree. */
+async function folderAt(folders: TreeFolders, root: BlobName, path: readonly string[]): Promise<BlobName | null> {
+  let folder = root;
+  for (const name of path) {
+    const next = (await folders.get(folder)).directories.find((one) => one.name === name);
+    if (next === undefined) return null;
+    folder = next.digest;
+  }
+  return folder;
+}
+
+function contentsOf({ files, symlinks }: Directory) {
+  return {
+    hashes: new Map(files.map(({ name, digest }) => [name, digest.hash])),
+    targets: new Map(symlinks.map(({ name, target }) => [name, target])),
+  };
+}
+
+async function* describeAll(folder: string, paths: readonly string[]): AsyncGenerator<ScannedEntry, void> {
+  for (const [at, path] of paths.entries()) {
+    if ((at + 1) % ENTRIES_PER_TURN === 0) await nextTurn();
+    yield describeAt(join(folder, path), path);
+  }
+}

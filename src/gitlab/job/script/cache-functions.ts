@@ -1,0 +1,50 @@
+// How the script of a job returns the folders of caches. They are moved, because linking their files would take long,
+// and would make them look changed to the machine that keeps them.
+import { FOLDERS } from '../ci-job.ts';
+
+/** Each move starts a process, so further folders of a cache are linked. */
+export const MOVES_PER_CACHE = 100;
+
+/**
+ * `_reserve PATH` notes that a folder of the project is to be moved to `$_to`, and fails if it must be linked instead. It
+ * stays in the project until all caches and artifacts have selected their files. A link to it holds its place, so that
+ * its contents count as selected. Nothing is moved that another cache has selected, or that is reached through a link
+ * and so may be outside of the project.
+ */
+const RESERVE = `_reserve() {
+  case $1 in . | *"$_newline"*) return 1 ;; esac
+  [ -d "$1" ] && _has_no_link "$_project/\${1#./}" || return
+  for _other in "$_files/.kept/${FOLDERS.caches}"/*; do
+    ! _exists "$_other/$1" || return
+  done
+  [ -d "$_to/\${1%/*}" ] || mkdir -p "$_to/\${1%/*}" || return
+  ln -s "$_project/$1" "$_to/$1" 2>/dev/null || return
+  _moves=$((_moves - 1))
+  printf '%s\\n' "$1" >>"$_to.moves" || exit
+}
+_has_no_link() { [ "$1" = "$_root" ] || { [ "$1" ] && [ ! -L "$1" ] && _has_no_link "\${1%/*}"; }; }`;
+
+/**
+ * `_complete_cache FOLDER` moves the reserved folders, and only then gives the selection the path of the cache. Moved and
+ * linked entries have their modes and times. The folders that were created above them get those of the project.
+ */
+const COMPLETE = `_complete_cache() {
+  _to=$_files/.kept/$1
+  [ -d "$_to" ] || return 0
+  _each "$_to" _is_no_folder || _list_attributes "$_to" "$_to.parents" || return
+  [ ! -f "$_to.moves" ] || _move_reserved <"$_to.moves" || return
+  (cd "$_to" && _drop_special)
+  (_project=$_to && _set_attributes "\${_to#"$_root"/}.parents")
+  rm -rf "$1" && mkdir -p "\${1%/*}" || return
+  rmdir "$_to" 2>/dev/null || mv "$_to" "$1"
+}
+_is_no_folder() { ! _is_folder "$_to/$1"; }
+_move_reserved() {
+  while IFS= read -r _path; do
+    rm "$_to/$_path" || return
+    _move "$_project/$_path" "$_to/$_path" 2>/dev/null ||
+      { ! _exists "$_to/$_path" && cp -RPp "$_project/$_path" "$_to/$_path"; } || return
+  done
+}`;
+
+export const CACHE_FUNCTIONS = [RESERVE, COMPLETE].join('\n');
