@@ -107,6 +107,13 @@ export const BLOB_LIMITS = {
   /** Maximum action results on one node, and their size, which is not part of the space for blobs. */
   results: 1_000_000,
   resultBytes: 2048 * MIB,
+  /** Each result is on this many members, which in most clusters are all. */
+  resultCopies: 5,
+  /** Blobs of builds up to this size get copies beyond the configured number, so that more look-ups are local. */
+  spareCopyBytes: 64 * KIB,
+  /** What remains to be done for the blobs of cache hits is gathered for this long, and for at most so many. */
+  followUpMs: 1000,
+  followUps: 16_384,
 
   scrubBytesPerSecond: 8 * MIB,
   /** Minimum time between the starts of two scrubbing rounds. */

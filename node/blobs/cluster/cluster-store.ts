@@ -5,6 +5,7 @@ import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { Acknowledge, BatchOptions, HeldBlob, OpenBlob, PutOptions, Stored } from '../api/blob-store.ts';
 import { type ByteRange, concat, WHOLE } from '../bytes/blob-bytes.ts';
 import type { LocalStore } from '../local/local-store.ts';
+import { bytesIn } from '../local/pack-files.ts';
 import type { Holders } from '../peers/holders.ts';
 import type { Held, Peers } from '../peers/peers.ts';
 import type { Durability } from './durability.ts';
@@ -90,9 +91,19 @@ export class ClusterStore {
     if (blobs.length === 0) return [];
     return await this.#write(async () => {
       const stored = await local.putMany(blobs, options);
-      await durability.copy(blobs, (to, some) => peers.giveMany(to, some, options));
+      const spread = this.#isWorthSpare(blobs, options) ? 'withSpare' : 'configured';
+      await durability.copy(blobs, (to, some) => peers.giveMany(to, some, options), spread);
       return stored;
     });
+  }
+
+  /**
+   * The few small blobs of an action are read at once by other members: its inputs by that of the worker, and its outputs
+   * by that of the client. With three members, spare copies save these four requests, and usually need none of their own.
+   */
+  #isWorthSpare(blobs: readonly HeldBlob[], { acknowledge }: BatchOptions): boolean {
+    const { copies, limits } = this.#options;
+    return acknowledge === 'written' && copies > 1 && bytesIn(blobs) <= limits.spareCopyBytes;
   }
 
   /** @throws as `LocalStore.adopt` and `Durability.copy` */

@@ -62,29 +62,33 @@ export class Durability {
   /**
    * Gives blobs that this node has stored to the members that rank highest for each, and to the next ones if these fail.
    * @param send resolves once the member has stored the blobs
-   * @returns the least number of copies of any blob
+   * @param spread `withSpare`: each blob gets one more copy, so all its holders have it even if this node is not one. The
+   *   surplus copy is left to the next review of all blobs
+   * @returns the least number of copies of any blob, without the spare one
    * @throws as `expectCopies`
    */
   async copy<Blob extends { readonly name: BlobName }>(
     blobs: readonly Blob[],
     send: (to: NodeId, blobs: readonly Blob[]) => Promise<void>,
+    spread: 'configured' | 'withSpare' = 'configured',
   ): Promise<number> {
     const { self, holders, count, logger, onMisplaced, onLeaving } = this.#dependencies;
     const { copies: wanted } = this.#options;
+    const spare = spread === 'withSpare' ? 1 : 0;
     const accepting = holders.accepting();
     const rank = accepting.length > 1 ? holderRanking(accepting) : () => accepting;
     // Members may begin to leave meanwhile, this node too. That lowers the required number, so their copies do not count.
     const staying = (at: readonly NodeId[]): number => at.filter((id) => holders.stays(id)).length;
     const plans = blobs.map((blob) => {
       const ranked = rank(blob.name);
-      return { blob, isOwner: ranked.slice(0, wanted).includes(self), left: [...ranked], at: [self] };
+      return { blob, isPlaced: spare > 0 || ranked.slice(0, wanted).includes(self), left: [...ranked], at: [self] };
     });
     const failures = new Map<NodeId, unknown>();
     for (;;) {
       const batches = new Map<NodeId, typeof plans>();
       for (const plan of plans) {
         plan.left = plan.left.filter((id) => id !== self && !failures.has(id));
-        for (const to of plan.left.splice(0, wanted - staying(plan.at)))
+        for (const to of plan.left.splice(0, wanted + spare - staying(plan.at)))
           batches.getOrInsertComputed(to, () => []).push(plan);
       }
       if (batches.size === 0) break;
@@ -106,7 +110,7 @@ export class Durability {
     }
     const least = plans.reduce((fewest, { at }) => Math.min(fewest, staying(at)), wanted);
     count.lower(Math.max(least, 1));
-    for (const { blob, isOwner } of plans) if (!isOwner || failures.size > 0) onMisplaced(blob.name);
+    for (const { blob, isPlaced } of plans) if (!isPlaced || failures.size > 0) onMisplaced(blob.name);
     this.expectCopies(least, [...failures.values()]);
     return least;
   }

@@ -381,17 +381,23 @@ export class Repair {
     // If this node stays after all, the others may never learn that its copies were gone.
     if (holders.selfLeaves) return;
     const { surplusAfterMs, keepMs } = this.#options.limits;
-    const unused = surplus.filter(({ blob }) => {
-      const idleMs = now() - blob.lastUse;
+    const unused: PlacedBlob[] = [];
+    for (const placed of surplus) {
+      const idleMs = now() - placed.blob.lastUse;
       // A negative value means that the blob must be kept until later and was not used since; the other holders keep it.
-      return idleMs < 0 || idleMs >= surplusAfterMs;
-    });
+      if (idleMs < 0 || (idleMs >= surplusAfterMs && !(await this.#isSpare(placed.blob)))) unused.push(placed);
+    }
     const answers = await this.#queryHoldings(unused, keepMs);
     const removals = unused.map(async ({ blob: { name }, at }) => {
       const isConfirmed = at.every((id) => holders.stays(id) && answers.get(id)?.get(name) === 'here');
       if (isConfirmed && (await local.remove(name))) this.#removed += 1;
     });
     await Promise.all(removals);
+  }
+
+  /** A small copy lets this node answer cache hits alone. It stays only if an eviction could free its space. */
+  async #isSpare({ name, size }: IndexedBlob): Promise<boolean> {
+    return size <= this.#options.limits.spareCopyBytes && !(await this.#dependencies.local.isNeeded(name, size));
   }
 
   /**

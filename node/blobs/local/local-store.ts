@@ -12,7 +12,7 @@ import { BlobFiles, type BlobLayout } from './blob-files.ts';
 import type { BlobIndex } from './blob-index.ts';
 import { BlobPuts, Unsynced } from './blob-puts.ts';
 import { Eviction, type EvictionDependencies, Pins } from './eviction.ts';
-import { hasFile } from './index-format.ts';
+import { type BlobRow, hasFile } from './index-format.ts';
 import type { PackFiles } from './pack-files.ts';
 import { Packs } from './packs.ts';
 import { StoredBlobs } from './stored-blobs.ts';
@@ -195,10 +195,15 @@ export class LocalStore {
 
   /** Like `sizes`, and records a use of each blob that is present, because the caller relies on them. */
   async useAll(names: readonly BlobName[], acknowledge: Acknowledge): Promise<readonly (number | null)[]> {
-    await this.#stored.recheckAfterLoss(names);
-    const rows = await this.#stored.use(names, 'reported');
+    const rows = await this.useRows(names);
     if (acknowledge === 'durable') await this.#puts.makeDurable(names.filter((_, at) => rows[at] !== null));
     return rows.map((row) => row?.size ?? null);
+  }
+
+  /** Like `useAll` for blobs that need not be durable. @returns their rows as they were before this use */
+  async useRows(names: readonly BlobName[]): Promise<readonly (BlobRow | null)[]> {
+    await this.#stored.recheckAfterLoss(names);
+    return await this.#stored.use(names, 'reported');
   }
 
   /**

@@ -38,6 +38,7 @@ export class Holders {
   readonly #options: HoldersOptions;
   #known: BlobMembers = { members: [], selfLeaves: false };
   #handsOverUntil = Number.NEGATIVE_INFINITY;
+  #resultCopies = 0;
   readonly #awaySince = new Map<NodeId, number>();
   readonly #reports = new Map<NodeId, HolderReport>();
 
@@ -91,6 +92,16 @@ export class Holders {
   /** This node counts as leaving for this time, before the log says so. */
   leaveFor(ms: number): void {
     this.#handsOverUntil = this.#clock() + ms;
+  }
+
+  /** To be called once all members write results to so many, because an earlier version would leave outdated copies. */
+  spreadResults(copies: number): void {
+    this.#resultCopies = copies;
+  }
+
+  /** The number of members that should have each result of an action. */
+  get resultCopies(): number {
+    return Math.max(this.#resultCopies, this.#options.copies);
   }
 
   /** All except this node. */

@@ -1,6 +1,6 @@
 import type { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
-import { rankHolders } from '../../../src/content/cas/placement.ts';
+import { rankHolders, wantedHolders } from '../../../src/content/cas/placement.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { createLru } from '../../platform/lru.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
@@ -22,9 +22,9 @@ export interface ResultsDependencies {
 export type LookUp = 'first' | 'again';
 
 /**
- * The action cache of the cluster, with as many copies as blobs have, on the members that rank highest for the key. It
- * is only a cache: a lost result costs one more execution, and a result that only the second holder has is not copied
- * again.
+ * The action cache of the cluster. A result is on the members that rank highest for its key, usually on all, so that a hit
+ * needs no other member. It is only a cache: a lost result costs one more execution, and nothing repairs its copies
+ * except a look-up at a holder that lacks it.
  */
 export class Results {
   readonly #dependencies: ResultsDependencies;
@@ -48,13 +48,9 @@ export class Results {
 
   /** @param key 64 hexadecimal digits. Never rejects: an unreadable result counts as missing */
   async get(key: string, lookUp: LookUp = 'first'): Promise<Uint8Array | null> {
-    const { self, table, peers, logger } = this.#dependencies;
-    try {
-      const here = table.get(key);
-      if (here !== null) return here;
-    } catch (err) {
-      logger.warn({ err, key }, 'a result cannot be read');
-    }
+    const { self, peers } = this.#dependencies;
+    const here = this.#readHere(key);
+    if (here !== null) return here;
     const hasJustMissed = performance.now() - (this.#misses.peek(key) ?? -Infinity) < this.#missMs;
     // One more than the number of holders, since a new member may rank higher than the one that has the result.
     const candidates = this.#ranked(key).slice(0, this.#copies + 1);
@@ -63,7 +59,9 @@ export class Results {
     for (const id of candidates) {
       if (id === self) continue;
       const found = await peers.readResult(id, key).catch(() => null);
-      if (found !== null) return found;
+      if (found === null) continue;
+      await this.#keepIfHolder(key, found);
+      return found;
     }
     this.#misses.set(key, performance.now());
     return null;
@@ -77,9 +75,9 @@ export class Results {
     const left = [...rankHolders(name, holders.accepting())];
     const failures: unknown[] = [];
     let copies = 0;
-    while (copies < this.#copies && left.length > 0) {
+    while (copies < holders.resultCopies && left.length > 0) {
       const given = left
-        .splice(0, this.#copies - copies)
+        .splice(0, holders.resultCopies - copies)
         .map(async (id) => await (id === self ? table.put(key, bytes) : peers.giveResult(id, key, bytes)));
       for (const result of await Promise.allSettled(given)) {
         if (result.status === 'rejected') failures.push(result.reason);
@@ -87,6 +85,25 @@ export class Results {
       }
     }
     durability.expectCopies(copies, failures);
+  }
+
+  #readHere(key: string): Uint8Array | null {
+    const { table, logger } = this.#dependencies;
+    try {
+      return table.get(key);
+    } catch (err) {
+      logger.warn({ err, key }, 'a result cannot be read');
+      return null;
+    }
+  }
+
+  /** Another member must not keep a result, because it would not get the one that replaces it. */
+  async #keepIfHolder(key: string, bytes: Uint8Array): Promise<void> {
+    const { self, table, holders, logger } = this.#dependencies;
+    const wanted = wantedHolders({ function: 'sha256', hash: key }, holders.all(), holders.resultCopies);
+    // A newer result may have arrived during the look-up.
+    if (!wanted.includes(self) || this.#readHere(key) !== null) return;
+    await table.put(key, bytes).catch((err: unknown) => logger.warn({ err, key }, 'a result cannot be kept'));
   }
 
   #ranked(key: string): readonly NodeId[] {

@@ -5,6 +5,7 @@ import type { RefusedRequest } from '../../server/identity/access-notes.ts';
 import type { CoreCalls, EdgeCalls } from './core-calls.ts';
 import { createCallGuard } from './guard.ts';
 import { limitToProjects } from './projects.ts';
+import { withRecentIdentities } from './recent-identities.ts';
 import { type GrpcServer, startGrpcServer } from './server.ts';
 import type { GrpcContext, ServiceRegistration } from './service-registration.ts';
 
@@ -19,7 +20,10 @@ export async function startGrpcEdge(
   options: GrpcEdgeOptions,
 ): Promise<GrpcServer> {
   const core = new ThreadConnection<EdgeCalls>(port).remote;
-  const authenticate: CoreCalls['authenticate'] = (bearer) => core.authenticate(bearer);
+  const authenticate = withRecentIdentities(
+    (bearer) => core.authenticate(bearer),
+    () => performance.now(),
+  );
   const services = await layerServices({ host, core, logger, settings: options });
   // The call is refused in any case.
   const noteRefusal = (request: RefusedRequest): void => void core.noteRefusal(request).catch(() => undefined);

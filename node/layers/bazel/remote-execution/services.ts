@@ -23,14 +23,14 @@ import { actionCacheService } from './action-cache/action-cache-service.ts';
 import { ResultCache } from './action-cache/result-cache.ts';
 import { blobsService } from './cas/blobs-service.ts';
 import { byteStreamService, LogStreams } from './cas/byte-stream-service.ts';
-import { casStore } from './cas/cas-store.ts';
+import { type CasStore, casStore } from './cas/cas-store.ts';
 import { CHUNK } from './cas/split-and-splice.ts';
 import { Executions } from './execution/executions.ts';
 import { Holds } from './execution/holds.ts';
 import { jobOfOperation } from './execution/operation.ts';
 
 export interface RemoteExecutionDependencies {
-  readonly host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'results' | 'folders'>;
+  readonly host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'results' | 'resultBlobs' | 'folders'>;
   readonly core: CoreCalls;
   readonly logger: Logger;
   readonly cacheProperties: readonly string[];
@@ -44,7 +44,8 @@ export function remoteExecutionServices({
   cacheProperties,
 }: RemoteExecutionDependencies): readonly ServiceRegistration[] {
   const store = casStore(host);
-  const cache = new ResultCache({ store, results: () => host.results() });
+  const storeOfResults: CasStore = { ...store, missing: (digests) => host.resultBlobs.missing(digests) };
+  const cache = new ResultCache({ store: storeOfResults, results: () => host.results() });
   const holds = new Holds({ core, logger, graceMs: GRPC_LIMITS.leftMs });
   const executions = new Executions({ core, store, cache, holds, logger, cacheProperties });
   return [

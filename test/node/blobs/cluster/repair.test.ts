@@ -12,14 +12,15 @@ const BLOB = { name: nameOf(sample(1, 10)), size: 10, lastUse: 0, inline: true }
 const [FIRST, SECOND, SELF] = rankHolders(BLOB.name, ['a', 'b', 'c'] as NodeId[]) as [NodeId, NodeId, NodeId];
 
 /** This node has a surplus copy, and the holders have theirs. */
-function startRepair() {
+function startRepair(use: 'needed' | 'unneeded' = 'needed') {
   vi.useFakeTimers();
   const holders = new Holders(Date.now, { self: SELF, store: 's', copies: 2, goneAfterMs: 100 });
   const count = new CopyCount();
   const have = vi.fn(async (_at: NodeId, _names: unknown, _keepMs: number) => ({ found: ['here'] }));
   const remove = vi.fn(async () => false);
   const index = { listAfter: async (after: unknown) => (after === null ? [BLOB] : []), rows: async () => [] };
-  const fakes = { local: { index, remove }, peers: { have } } as unknown as RepairDependencies;
+  const isNeeded = async () => use === 'needed';
+  const fakes = { local: { index, remove, isNeeded }, peers: { have } } as unknown as RepairDependencies;
   const repair = new Repair(
     { ...fakes, self: SELF, holders, count, logger: pino({ level: 'silent' }), clock: Date.now, now: Date.now },
     { copies: 2, limits: BLOB_LIMITS },
@@ -50,6 +51,13 @@ test.each([
   });
   await vi.advanceTimersByTimeAsync(BLOB_LIMITS.retryMs);
   expect(remove).toHaveBeenCalledTimes(removals);
+});
+
+test('a small surplus copy stays as long as an eviction could take it', async () => {
+  const { have, remove } = startRepair('unneeded');
+  await vi.advanceTimersByTimeAsync(BLOB_LIMITS.retryMs);
+  expect(have).toHaveBeenCalled();
+  expect(remove).not.toHaveBeenCalled();
 });
 
 test('the review after a loss is repeated once', async () => {

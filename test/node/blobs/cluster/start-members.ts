@@ -43,7 +43,7 @@ export async function startMembers(onShort: (kind: string, at: NodeId) => void =
         copies: 2,
         trees: { filesFolder: join(folder, 'inputs'), filesBytes: 0 },
         network: { self, ...keys, listen: { host: '127.0.0.1', port: 0 }, advertise: [] },
-        limits: { reviewDelayMs: 10, retryMs: 10, missMs: 600_000 },
+        limits: { reviewDelayMs: 10, retryMs: 10, missMs: 600_000, followUpMs: 1 },
       },
       pino({ level: 'silent' }),
       async (_settings, _logger, handlers) => network.join(self, counting(self, handlers)),

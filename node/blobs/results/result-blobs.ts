@@ -1,0 +1,105 @@
+import type { Logger } from 'pino';
+import { Batcher, oldestWithin } from '../../../src/async/batcher.ts';
+import { sleepOrAbort } from '../../../src/async/sleep.ts';
+import { type Digest, isWanted } from '../../../src/content/cas/digest.ts';
+import { inBatches } from '../bytes/blob-batch.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { ClusterStore } from '../cluster/cluster-store.ts';
+import type { SmallReads } from '../cluster/small-reads.ts';
+import type { LocalStore } from '../local/local-store.ts';
+
+export interface ResultBlobsDependencies {
+  readonly local: Pick<LocalStore, 'useRows' | 'putMany'>;
+  readonly cluster: Pick<ClusterStore, 'missing'>;
+  readonly small: Pick<SmallReads, 'readFound'>;
+  readonly logger: Pick<Logger, 'debug'>;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+/** What is done for a blob after the look-up has been answered. */
+interface FollowUp {
+  /** `reportUse`: its other holders learn that it is in use. `fetch`: this node gets a spare copy. */
+  readonly kind: 'reportUse' | 'fetch';
+  readonly digest: Digest;
+}
+
+/**
+ * Decides whether the blobs that a cached result names still exist. For one that is here, no other member is asked,
+ * which saves more than half of the processor time of a cache hit. Small ones that were elsewhere are fetched afterwards,
+ * so that the next hit needs no other member either.
+ */
+export class ResultBlobs {
+  readonly #dependencies: ResultBlobsDependencies;
+  readonly #limits: BlobLimits;
+  readonly #followUps: Batcher<FollowUp>;
+  readonly #stopping = new AbortController();
+
+  constructor(dependencies: ResultBlobsDependencies, limits: BlobLimits) {
+    this.#dependencies = dependencies;
+    this.#limits = limits;
+    this.#followUps = new Batcher((batch) => this.#followUp(batch), {
+      gather: () => sleepOrAbort(limits.followUpMs, { signal: this.#stopping.signal }),
+      select: oldestWithin({ items: limits.followUps }),
+    });
+  }
+
+  /** The blobs that no reachable member has. This counts as a use of the others. @throws as `ClusterStore.missing` */
+  async missing(digests: readonly Digest[]): Promise<readonly Digest[]> {
+    const { local, cluster, now } = this.#dependencies;
+    const { touchEveryMs, spareCopyBytes } = this.#limits;
+    const rows = await local.useRows(digests);
+    const elsewhere: Digest[] = [];
+    for (const [at, digest] of digests.entries()) {
+      const row = rows[at] ?? null;
+      if (row === null || !isWanted(digest, row.size)) elsewhere.push(digest);
+      // The other holders would evict a blob whose uses only this node sees.
+      else if (now() - row.lastUse >= touchEveryMs) this.#schedule({ kind: 'reportUse', digest });
+    }
+    if (elsewhere.length === 0) return [];
+    // The store returns the same objects.
+    const missing = (await cluster.missing(elsewhere, 'written')) as readonly Digest[];
+    if (missing.length > 0) return missing;
+    for (const digest of elsewhere) {
+      if (digest.size > 0 && digest.size <= spareCopyBytes) this.#schedule({ kind: 'fetch', digest });
+    }
+    return [];
+  }
+
+  async close(): Promise<void> {
+    this.#stopping.abort();
+    await this.#followUps.settled();
+  }
+
+  /** No answer depends on a follow-up, so it is dropped when too many wait. */
+  #schedule(followUp: FollowUp): void {
+    if (this.#followUps.waiting < this.#limits.followUps) void this.#followUps.add(followUp);
+  }
+
+  /** Never rejects. */
+  async #followUp(batch: readonly FollowUp[]): Promise<void> {
+    const { cluster, logger } = this.#dependencies;
+    const { signal } = this.#stopping;
+    const digestsFor = (wanted: FollowUp['kind']): readonly Digest[] => {
+      const chosen = batch.filter(({ kind }) => kind === wanted);
+      return [...new Map(chosen.map(({ digest }) => [digest.hash, digest])).values()];
+    };
+    try {
+      signal.throwIfAborted();
+      await cluster.missing(digestsFor('reportUse'), 'written');
+      for (const some of inBatches(digestsFor('fetch'), ({ size }) => size)) {
+        signal.throwIfAborted();
+        await this.#fetch(some);
+      }
+    } catch (err) {
+      logger.debug({ err }, 'the blobs of cache hits could not be fetched or reported as used');
+    }
+  }
+
+  async #fetch(digests: readonly Digest[]): Promise<void> {
+    const { local, small } = this.#dependencies;
+    const found = await small.readFound(digests);
+    const blobs = digests.flatMap((name, at) => (found[at] ? [{ name, bytes: found[at] }] : []));
+    await local.putMany(blobs, { keepUntil: null, acknowledge: 'written' });
+  }
+}

@@ -1,0 +1,29 @@
+import type { GuardDependencies } from './guard.ts';
+
+type Authenticate = GuardDependencies['authenticate'];
+
+/** How much later a member may refuse a revoked token. A follower learns of the revocation with a similar delay. */
+export const RECENT_MS = 100;
+
+/**
+ * Lets the calls with one token share its check for a moment. A build makes about ten calls for each action, and asking
+ * the main thread costs a fifth of a cache hit. A refusal is not remembered, so only valid tokens take memory.
+ * @param clock monotonic, in milliseconds
+ */
+export function withRecentIdentities(authenticate: Authenticate, clock: () => number): Authenticate {
+  let recent = new Map<string | null, ReturnType<Authenticate>>();
+  let since = Number.NEGATIVE_INFINITY;
+  return (bearer) => {
+    if (clock() - since >= RECENT_MS) {
+      recent = new Map();
+      since = clock();
+    }
+    const checks = recent;
+    return checks.getOrInsertComputed(bearer, () =>
+      authenticate(bearer).catch((error: unknown) => {
+        checks.delete(bearer);
+        throw error;
+      }),
+    );
+  };
+}

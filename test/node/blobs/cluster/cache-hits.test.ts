@@ -1,0 +1,93 @@
+import { expect, test, vi } from 'vitest';
+import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import { decodeVersioned } from '../../../../node/platform/messages/member-protocol.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import { FEATURES } from '../../../../src/base/features.ts';
+import { wantedHolders } from '../../../../src/content/cas/placement.ts';
+import { digestOf } from '../../../support/digest-of.ts';
+import { sample } from '../support.ts';
+import { IDS, startMembers } from './start-members.ts';
+
+const LEVEL = FEATURES.localBuildLookups;
+const UNKEPT = { keepUntil: null };
+
+/** A blob that these members should hold. */
+function blobOf(holders: string, size = 100) {
+  for (let seed = 0; ; seed += 1) {
+    const bytes = sample(seed, size);
+    const name = digestOf(bytes);
+    if (wantedHolders(name, IDS, 2).toSorted().join('') === holders) return { name, bytes };
+  }
+}
+
+/** Reviews of copies also send `have`, at any time. Only one for a client has sizes. */
+async function startWithLookUps() {
+  const members = await startMembers(undefined, LEVEL);
+  const asked: string[] = [];
+  members.network.intercept = (_from, to, body) => {
+    const { kind, names, sizes } = decodeVersioned(body) as { kind: string; names?: string[]; sizes?: unknown };
+    if (kind === 'readResult' || (kind === 'have' && sizes !== undefined && names?.length !== 0)) asked.push(to);
+  };
+  return { ...members, asked };
+}
+
+test('every member answers a hit alone, with the latest result', async () => {
+  const { a, b, c, asked } = await startWithLookUps();
+  const { hash: key } = blobOf('bc').name;
+  for (const [value, writer] of [a, b].entries()) {
+    await (await writer.results()).put(key, Uint8Array.of(value));
+    for (const member of [a, b, c]) expect((await (await member.results()).get(key))?.[0]).toBe(value);
+  }
+  expect(asked).toEqual([]);
+});
+
+test('a member that has missed a result asks for it once', async () => {
+  let isDown = true;
+  const { a, b, sent } = await startMembers((_kind, at) => {
+    if (isDown && at === 'a') throw new Fault('peerUnreachable', 'the member is down');
+  }, LEVEL);
+  const { hash: key } = blobOf('bc').name;
+  await (await b.results()).put(key, Uint8Array.of(1));
+  isDown = false;
+  const results = await a.results();
+  for (const _ of ['first', 'second']) expect((await results.get(key))?.[0]).toBe(1);
+  expect(sent.filter((kind) => kind === 'readResult')).toHaveLength(1);
+});
+
+test('below its level, a member keeps no result that it would not see replaced', async () => {
+  const { a, b } = await startMembers(undefined, LEVEL - 1);
+  const { hash: key } = blobOf('bc').name;
+  for (const value of [1, 2]) {
+    await (await b.results()).put(key, Uint8Array.of(value));
+    expect((await (await a.results()).get(key))?.[0]).toBe(value);
+  }
+});
+
+test('the outputs of a hit are looked up elsewhere only until the small ones are here', async () => {
+  const { a, b, asked } = await startWithLookUps();
+  const [small, large] = [blobOf('bc'), blobOf('bc', BLOB_LIMITS.spareCopyBytes + 1)];
+  await b.putMany([small, large], UNKEPT);
+  expect(await a.resultBlobs.missing([small.name, large.name])).toEqual([]);
+  await expect.poll(() => a.areHere([small.name, large.name])).toEqual([true, false]);
+  asked.length = 0;
+  expect(await a.resultBlobs.missing([small.name])).toEqual([]);
+  expect(asked).toEqual([]);
+});
+
+test('an output is missing if no member has it with its size', async () => {
+  const { a } = await startWithLookUps();
+  const here = blobOf('ab');
+  await a.putMany([here], UNKEPT);
+  const missing = [blobOf('bc').name, { ...here.name, size: 1 }];
+  expect(await a.resultBlobs.missing([here.name, ...missing])).toEqual(missing);
+});
+
+test('the other holders learn afterwards that an old output is still in use', async () => {
+  using clock = vi.spyOn(Date, 'now');
+  const { a, asked } = await startWithLookUps();
+  const blob = blobOf('ab');
+  await a.putMany([blob], UNKEPT);
+  clock.mockReturnValue(Date.now() + BLOB_LIMITS.touchEveryMs);
+  await a.resultBlobs.missing([blob.name]);
+  await expect.poll(() => asked).toContain('b');
+});
