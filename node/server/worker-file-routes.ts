@@ -8,9 +8,17 @@ import type { NodeId } from '../../src/base/ids.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { parseJson } from '../../src/base/parse-json.ts';
 import { parseFileName } from '../../src/content/cas/digest.ts';
+import type { Transferred } from '../blobs/api/worker-blobs.ts';
 import { SharedLimit } from '../platform/shared-limit.ts';
-import { FILE_CALLS, FILES_PATH, readRequest, REQUESTS_MAX, uploadOwner } from '../worker/protocol/files.ts';
-import { readChunks, readText } from './http/requests/body.ts';
+import {
+  FILE_CALLS,
+  FILES_PATH,
+  readRequest,
+  REQUESTS_MAX,
+  uploadOwner,
+  writeQuery,
+} from '../worker/protocol/files.ts';
+import { readBytes, readChunks, readText } from './http/requests/body.ts';
 import { type Answer, handle, json, readBearerToken, type Route, type RouteProtocol } from './http/requests/route.ts';
 import type { WorkerIdentity } from './identity/worker-credentials.ts';
 import type { WorkerFiles } from './workers/worker-files.ts';
@@ -27,6 +35,8 @@ export interface FileRoutesDependencies {
 
 /** A worker that does not read for this long loses its transfer. */
 const STALL_MS = 60_000;
+/** Blobs in a body up to this size are passed to the blob thread at once. */
+const SHORT_BODY = { name: 'shortBodyBytes', value: 64 * 1024 };
 
 /** The credential of a worker is not a token of the API, and a body is read only after it was checked. */
 const ANY_REQUEST = {
@@ -71,6 +81,7 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
     serve(raw, 'transfer', async (worker) => {
       const pieces = await files.read(worker, await bodyOf(raw, readRequest));
       raw.socket.setTimeout(STALL_MS);
+      if (pieces instanceof Uint8Array) return { kind: 'bytes', status: 200, bytes: pieces };
       return {
         kind: 'stream',
         status: 200,
@@ -80,10 +91,8 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
       };
     }),
   );
-  const write = handle(
-    endpoint({ ...ANY_REQUEST, path: `${FILES_PATH}/write`, query: uploadOwner }),
-    ({ raw, query }) =>
-      serve(raw, 'transfer', async (worker) => json({ receipt: await files.write(worker, query, readChunks(raw)) })),
+  const write = handle(endpoint({ ...ANY_REQUEST, path: `${FILES_PATH}/write`, query: writeQuery }), ({ raw, query }) =>
+    serve(raw, 'transfer', async (worker) => json(await files.write(worker, query, await blobsIn(raw)))),
   );
   const writePart = handle(
     endpoint({ ...ANY_REQUEST, path: `${FILES_PATH}/writePart`, query: partOfWorker }),
@@ -117,6 +126,11 @@ function shareOf({ pool, id }: Caller): string {
 
 async function bodyOf<Schema extends z.ZodType>(raw: IncomingMessage, schema: Schema): Promise<z.output<Schema>> {
   return checkInput(schema, parseJson(await readText(raw, { name: 'bodyBytes', value: LIMITS.bodyBytes })));
+}
+
+async function blobsIn(raw: IncomingMessage): Promise<Transferred> {
+  const isShort = Number(raw.headers['content-length'] ?? Infinity) <= SHORT_BODY.value;
+  return isShort ? await readBytes(raw, SHORT_BODY) : readChunks(raw);
 }
 
 /**

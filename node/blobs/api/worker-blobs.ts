@@ -15,7 +15,14 @@ export interface ProvenRead {
   readonly wanted: readonly number[];
   /** Where a single blob begins. */
   readonly offset: number;
+  /** The id of the worker. */
+  readonly reader: string;
+  /** The caller wants only the root of a tree, and accepts further blobs of it. */
+  readonly ahead?: true | undefined;
 }
+
+/** A short body is passed whole, because a stream between threads takes three more messages. */
+export type Transferred = Uint8Array | AsyncIterable<Uint8Array>;
 
 /** What a worker needs to compute `wantedHolders`, according to the member `self`. */
 export interface Placement {
@@ -29,12 +36,16 @@ export interface WorkerPut extends KeepOptions {
   readonly key: Uint8Array;
   /** How much the attempt may still add to the store. */
   readonly maxBytes: number;
+  /** The root of a tree that may consist of exactly these blobs. */
+  readonly root?: BlobName | undefined;
 }
 
 export interface Receipt {
   /** The XOR of the MACs of the blobs, in hexadecimal digits. */
   readonly receipt: string;
   readonly addedBytes: number;
+  /** Null unless the blobs are the whole tree of `root`. */
+  readonly tree: CheckedTree | null;
 }
 
 export interface ClaimedTree {
@@ -56,10 +67,13 @@ export interface CheckedTree {
 /** What a member does with blobs for workers, in the blob thread. See docs/internals/formats.md#files-of-workers. */
 export interface WorkerBlobs {
   placement(): Promise<Placement>;
-  /** Each blob follows its size. @throws Rejection `forbidden` for a wrong step, `tooLarge`; as `BlobStore.open` */
-  readProven(read: ProvenRead): Promise<AsyncIterable<Uint8Array>>;
+  /**
+   * Each wanted blob follows its size, and each further one its digest.
+   * @throws Rejection `forbidden` for a wrong step, `tooLarge`; as `BlobStore.open`
+   */
+  readProven(read: ProvenRead): Promise<Transferred>;
   /** Each blob follows its digest. @throws Rejection `invalidRequest`, `tooLarge`; as `BlobStore.put` */
-  putForWorker(source: AsyncIterable<Uint8Array>, put: WorkerPut): Promise<Receipt>;
+  putForWorker(source: Transferred, put: WorkerPut): Promise<Receipt>;
   /** Null: the tree has no folder at the path. @throws Rejection `forbidden` if a blob has no receipt; as `walkTree` */
   checkTree(tree: ClaimedTree): Promise<CheckedTree | null>;
 }

@@ -6,11 +6,12 @@ import { decodeDirectory, invalid } from '../../../src/content/cas/directory.ts'
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { OpenBlob } from '../api/blob-store.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
-import type { ProvenRead } from '../api/worker-blobs.ts';
+import type { ProvenRead, Transferred } from '../api/worker-blobs.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import type { ByteRange } from '../bytes/blob-bytes.ts';
 import { rethrowMissing } from '../trees/read-directory.ts';
-import { BATCH, sizeHeader, withSizes } from './transfer-format.ts';
+import { ReadAhead } from './read-ahead.ts';
+import { BATCH, digestHeader, READ_AHEAD, sizeHeader, withSizes } from './transfer-format.ts';
 
 interface Entry {
   readonly content: ProvenRead['content'];
@@ -30,6 +31,7 @@ const DECODED_MS = 60_000;
 /** Reads blobs for a caller who shows that they belong to a tree. Only the folders on the way are decoded. */
 export class ProvenReads {
   readonly #blobs: Blobs;
+  readonly #ahead: ReadAhead;
   readonly #entries = new LRUCache<string, ReadonlyMap<string, Entry>>({
     maxSize: LIMITS.treeEntries + 1,
     sizeCalculation: ({ size }) => size + 1,
@@ -39,12 +41,16 @@ export class ProvenReads {
 
   constructor(blobs: Blobs) {
     this.#blobs = blobs;
+    this.#ahead = new ReadAhead(blobs);
   }
 
   /** As `WorkerBlobs.readProven`. */
-  async read(read: ProvenRead): Promise<OpenBlob['stream']> {
+  async read(read: ProvenRead): Promise<Transferred> {
     const found = await this.#follow(read);
     const wanted = read.wanted.map((position) => found[position] ?? notInTree());
+    const withAhead = mayReadAhead(read) ? await this.#readAhead(read) : null;
+    this.#ahead.noteSent(read.reader, wanted);
+    if (withAhead !== null) return withAhead;
     const [first] = wanted;
     if (first !== undefined && wanted.length === 1) return await this.#open(first, read.offset);
     if (wanted.reduce((sum, { size }) => sum + (size ?? Infinity), 0) > BATCH.bytes) {
@@ -53,6 +59,15 @@ export class ProvenReads {
     // All are read first, because a failure could not be explained once the answer has begun.
     const digests = wanted.map(({ function: by, hash, size }) => ({ function: by, hash, size: size ?? 0 }));
     return singleChunk(withSizes(await this.#blobs.readMany(digests)));
+  }
+
+  /** Null if the root alone is too large. */
+  async #readAhead({ root, reader }: ProvenRead): Promise<Uint8Array | null> {
+    const rootBytes = await this.#blobs.readFolder(root);
+    if (rootBytes.length > READ_AHEAD.bytes) return null;
+    const below = await this.#ahead.below(reader, root, rootBytes);
+    const records = below.flatMap(({ digest, bytes }) => [digestHeader(digest), bytes]);
+    return Buffer.concat([sizeHeader(rootBytes.length), rootBytes, ...records]);
   }
 
   /** Level by level, so that the folders which other members hold are read together. */
@@ -104,6 +119,10 @@ export class ProvenReads {
     for await (const _ of stream) break;
     throw invalid(`${formatName(name)} has ${size} bytes, not ${declared} as its folder declares`);
   }
+}
+
+function mayReadAhead({ ahead, content, steps, wanted, offset }: ProvenRead): boolean {
+  return ahead === true && content === 'tree' && steps.length === 0 && wanted.length === 1 && offset === 0;
 }
 
 async function* withHeader(size: number, stream: OpenBlob['stream']): OpenBlob['stream'] {

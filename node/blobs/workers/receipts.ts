@@ -1,12 +1,13 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Rejection } from '../../../src/base/errors.ts';
-import { type BlobName, type Digest, formatDigest } from '../../../src/content/cas/digest.ts';
+import { type BlobName, type Digest, formatDigest, formatName } from '../../../src/content/cas/digest.ts';
 import { measureTree, TreeFolders } from '../../../src/content/cas/tree.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
-import type { Stored } from '../api/blob-store.ts';
+import { singleChunk } from '../../platform/streams/single-chunk.ts';
+import type { HeldBlob, Stored } from '../api/blob-store.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
-import type { CheckedTree, ClaimedTree, Receipt, WorkerPut } from '../api/worker-blobs.ts';
+import type { CheckedTree, ClaimedTree, Receipt, Transferred, WorkerPut } from '../api/worker-blobs.ts';
 import { wrongHash } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { ClusterStore } from '../cluster/cluster-store.ts';
@@ -23,16 +24,16 @@ const MACS_PER_TURN = 1024;
 
 /** As `WorkerBlobs.putForWorker`. */
 export async function putForWorker(
-  source: AsyncIterable<Uint8Array>,
+  source: Transferred,
   blobs: Pick<ClusterStore, 'put' | 'putMany'>,
-  { key, maxBytes, ...options }: WorkerPut,
+  { key, maxBytes, root, ...options }: WorkerPut,
 ): Promise<Receipt> {
   let [receipt, addedBytes, announced, count] = [NO_RECEIPT, 0, 0, 0];
   const confirm = (digest: Digest, stored: Stored | undefined): void => {
     receipt = combineReceipts(receipt, macOf(key, formatDigest(digest)));
     if (stored?.existed !== true) addedBytes += digest.size + BLOB_COST_BYTES;
   };
-  const reader = new ByteReader(source);
+  const reader = new ByteReader(source instanceof Uint8Array ? singleChunk(source) : source);
   const small: { name: Digest; bytes: Uint8Array }[] = [];
   for (let next = await readDigestHeader(reader); next !== null; next = await readDigestHeader(reader)) {
     const digest = next;
@@ -53,7 +54,24 @@ export async function putForWorker(
   if (wrong !== undefined) throw wrongHash(wrong.name);
   const stored = await blobs.putMany(small, options);
   for (const [at, { name }] of small.entries()) confirm(name, stored[at]);
-  return { receipt, addedBytes };
+  const tree = root === undefined ? null : await checkBatch(small, { root, receipt, key, stored: null, path: [] });
+  return { receipt, addedBytes, tree };
+}
+
+/** Like `checkTree`, and null unless the blobs are exactly the tree. */
+async function checkBatch(blobs: readonly HeldBlob[], tree: ClaimedTree): Promise<CheckedTree | null> {
+  const contents = new Map(blobs.map(({ name, bytes }) => [formatName(name), bytes]));
+  const readFolder = async (name: BlobName): Promise<Uint8Array> => {
+    const bytes = contents.get(formatName(name));
+    if (bytes === undefined) throw new Rejection('notFound', `the batch lacks the folder ${formatName(name)}`);
+    return bytes;
+  };
+  try {
+    return await checkTree({ readFolder }, tree);
+  } catch (error) {
+    if (error instanceof Rejection) return null;
+    throw error;
+  }
 }
 
 /** As `WorkerBlobs.checkTree`. */

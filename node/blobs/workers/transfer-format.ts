@@ -6,6 +6,8 @@ import type { ByteReader } from '../../platform/streams/byte-reader.ts';
 
 /** The most blobs in one request, and the most bytes if it has several. */
 export const BATCH = { blobs: 1024, bytes: 1024 * 1024 } as const;
+/** The most that the answer for the root of a tree has, if it includes blobs below the root. */
+export const READ_AHEAD = { blobs: 128, bytes: 128 * 1024 } as const;
 export const SIZE_BYTES = 8;
 const HASH_BYTES = 32;
 const RECEIPT_DIGITS = 64;

@@ -7,17 +7,26 @@ import { formatDigest, formatName, parseFileName, parseName } from '../../../src
 import { CACHE_TTL } from '../../../src/content/content-name.ts';
 import { type Manifest, parseManifest } from '../../../src/content/images/manifest.ts';
 import { repositoryOf } from '../../../src/content/images/repository.ts';
-import type { JobCache } from '../../../src/jobs/caches.ts';
+import { type JobCache, UNNAMED_MS } from '../../../src/jobs/caches.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
 import type { BlobPart, BlobStore, PartResult } from '../../blobs/api/blob-store.ts';
-import type { WorkerBlobs } from '../../blobs/api/worker-blobs.ts';
+import type { CheckedTree, Transferred, WorkerBlobs } from '../../blobs/api/worker-blobs.ts';
 import { macOf } from '../../blobs/workers/receipts.ts';
 import { BATCH, NO_RECEIPT, tooLargeForNode } from '../../blobs/workers/transfer-format.ts';
 import { createLru } from '../../platform/lru.ts';
 import type { Control } from '../../worker/control/control.ts';
-import { UNNAMED_MS } from '../../worker/files/job-caches.ts';
 import { readImageMetadata } from '../../worker/images/image-engine.ts';
-import type { FileAnswer, FileCall, FileRequest, Held, readRequest, UploadOwner } from '../../worker/protocol/files.ts';
+import type {
+  FileAnswer,
+  FileCall,
+  FileRequest,
+  Held,
+  readRequest,
+  Sealed,
+  UploadOwner,
+  WriteAnswer,
+  writeQuery,
+} from '../../worker/protocol/files.ts';
 import { type FileMacs, REASONS, reasonsOf, type Right } from './file-rights.ts';
 
 export interface WorkerFilesDependencies extends Pick<Control, 'caches' | 'images' | 'mirror'> {
@@ -56,34 +65,41 @@ export class WorkerFiles {
   }
 
   /** @throws as `WorkerBlobs.readProven` */
-  async read(worker: NodeId, { root, ...rest }: z.output<typeof readRequest>): Promise<AsyncIterable<Uint8Array>> {
+  async read(worker: NodeId, { root, ...rest }: z.output<typeof readRequest>): Promise<Transferred> {
     const { kind } = await this.#rightTo(
       worker,
       root,
       ({ kind: given }) => given === 'tree' || rest.steps.length === 0,
     );
     const content = kind === 'tree' ? 'tree' : 'blob';
-    return await this.#dependencies.blobs.readProven({ ...rest, root: parseName(root.name), content });
+    return await this.#dependencies.blobs.readProven({ ...rest, root: parseName(root.name), content, reader: worker });
   }
 
-  /** @returns the receipt @throws as `WorkerBlobs.putForWorker` */
-  async write(worker: NodeId, owner: UploadOwner, source: AsyncIterable<Uint8Array>): Promise<string> {
+  /** @throws as `WorkerBlobs.putForWorker` */
+  async write(
+    worker: NodeId,
+    { root, ...owner }: z.output<typeof writeQuery>,
+    body: Transferred,
+  ): Promise<WriteAnswer> {
     const { blobs } = this.#dependencies;
-    const { added, limit, put } = await this.#termsOf(worker, owner);
+    const { job, added, limit, put } = await this.#termsOf(worker, owner);
+    const terms = { ...put, maxBytes: limit - added.bytes, root: root === undefined ? undefined : parseFileName(root) };
     let [arrived, charged] = [0, 0];
     // Concurrent requests count while they are in progress.
-    const counting = async function* (): AsyncGenerator<Uint8Array, void> {
-      for await (const bytes of source) {
-        arrived += bytes.length;
-        if ((added.bytes += bytes.length) > limit + BATCH.bytes) throw tooLargeForNode();
-        yield bytes;
-      }
+    const count = (bytes: Uint8Array): Uint8Array => {
+      arrived += bytes.length;
+      if ((added.bytes += bytes.length) > limit + BATCH.bytes) throw tooLargeForNode();
+      return bytes;
+    };
+    const counting = async function* (source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+      for await (const bytes of source) yield count(bytes);
     };
     try {
-      const { receipt, addedBytes } = await blobs.putForWorker(counting(), { ...put, maxBytes: limit - added.bytes });
+      const counted = body instanceof Uint8Array ? count(body) : counting(body);
+      const { receipt, addedBytes, tree } = await blobs.putForWorker(counted, terms);
       charged = addedBytes;
       await this.#expectInCluster();
-      return receipt;
+      return { receipt, ...(tree !== null && { sealed: this.#seal(job, owner.kind, tree) }) };
     } catch (error) {
       // Some blobs of a batch may have been stored.
       charged = Math.min(arrived, BATCH.bytes);
@@ -125,7 +141,7 @@ export class WorkerFiles {
       keepUntil: Date.now() + (isCache ? UNNAMED_MS : plan.retentionMs),
       acknowledge: isCache || shared === undefined ? 'durable' : 'written',
     } as const;
-    return { owner, added, limit: this.#treeBytes * (isCache ? (spec.caches?.length ?? 0) : 1), put };
+    return { job, owner, added, limit: this.#treeBytes * (isCache ? (spec.caches?.length ?? 0) : 1), put };
   }
 
   readonly calls: FileCalls = {
@@ -184,9 +200,7 @@ export class WorkerFiles {
         receipt,
         path,
       });
-      if (checked === null) return { value: null };
-      const tree = { root: formatName(checked.root), bytes: checked.bytes };
-      return { value: { ...tree, seal: macs.seal(job, owner.kind, tree) } };
+      return { value: checked === null ? null : this.#seal(job, owner.kind, checked) };
     },
 
     findImage: async (worker, { repository, reference }) => {
@@ -226,6 +240,11 @@ export class WorkerFiles {
       return { value: null };
     },
   };
+
+  #seal(job: LiveJob, kind: UploadOwner['kind'], { root, bytes }: CheckedTree): Sealed {
+    const tree = { root: formatName(root), bytes };
+    return { ...tree, seal: this.#dependencies.macs.seal(job, kind, tree) };
+  }
 
   #manifest(
     worker: NodeId,

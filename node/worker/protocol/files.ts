@@ -39,11 +39,21 @@ export const readRequest = z.object({
   steps: listOf<Step>(isStep, 0, STEPS_MAX),
   wanted: listOf<number>(Number.isInteger, 1, BATCH.blobs),
   offset: count,
+  /** As in `ProvenRead`. Versions before 0.5 ignore it. */
+  ahead: z.literal(true).optional(),
 });
+
+/** With `root`, the answer has a seal if the body is that whole tree. Versions before 0.5 ignore it. */
+export const writeQuery = uploadOwner.extend({ root: text.optional() });
 
 /** A tree that a member has checked. */
 const sealed = z.object({ root: text, bytes: count, seal: text });
 export type Sealed = z.output<typeof sealed>;
+
+export interface WriteAnswer {
+  readonly receipt: string;
+  readonly sealed?: Sealed;
+}
 
 const manifest = z.object({ name: text, base64: z.string() });
 

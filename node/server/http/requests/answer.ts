@@ -37,6 +37,13 @@ export async function sendAnswer(response: ServerResponse, answer: Answer, conte
       });
       response.end(answer.text);
       return;
+    case 'bytes':
+      writeHead(response, answer.status, context.index, {
+        'content-type': 'application/octet-stream',
+        'content-length': String(answer.bytes.length),
+      });
+      response.end(answer.bytes);
+      return;
     case 'empty':
       writeHead(response, answer.status, context.index, { ...emptyBodyHeaders(answer.status), ...answer.headers });
       response.end();

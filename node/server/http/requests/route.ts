@@ -22,6 +22,7 @@ export type Headers = Readonly<Record<string, string>>;
 export type Answer<Body = unknown> =
   | { readonly kind: 'json'; readonly status: 200 | 201 | 503; readonly body: Body; readonly headers?: Headers }
   | { readonly kind: 'text'; readonly status: 200; readonly text: string; readonly mediaType: string }
+  | { readonly kind: 'bytes'; readonly status: 200; readonly bytes: Uint8Array }
   | { readonly kind: 'empty'; readonly status: 200 | 201 | 202 | 204 | 302 | 304; readonly headers?: Headers }
   /** The handler has used the connection itself. */
   | { readonly kind: 'webSocket' }

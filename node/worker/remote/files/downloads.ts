@@ -3,10 +3,11 @@ import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type BlobName, type Digest, formatName } from '../../../../src/content/cas/digest.ts';
 import { invalid } from '../../../../src/content/cas/directory.ts';
-import type { Step } from '../../../blobs/api/worker-blobs.ts';
+import type { ProvenRead, Step } from '../../../blobs/api/worker-blobs.ts';
 import { verified } from '../../../blobs/bytes/blob-bytes.ts';
 import { digester } from '../../../blobs/bytes/blob-hash.ts';
-import { BATCH, SIZE_BYTES } from '../../../blobs/workers/transfer-format.ts';
+import type { BlobAhead } from '../../../blobs/workers/read-ahead.ts';
+import { BATCH, READ_AHEAD, readDigestHeader, SIZE_BYTES } from '../../../blobs/workers/transfer-format.ts';
 import { ByteReader } from '../../../platform/streams/byte-reader.ts';
 import { REQUESTS_MAX, STEPS_MAX } from '../../protocol/files.ts';
 import type { MemberAddress } from '../link/member-addresses.ts';
@@ -35,11 +36,26 @@ export class Downloads {
 
   /** A blob that fits into memory. @throws Rejection `invalidTree` if it has more than `maxBytes`; as `stream` */
   async whole(route: Route, maxBytes: number): Promise<Uint8Array> {
-    // This is usually the root of a tree, whose files follow.
+    // This is usually a manifest, whose layers follow.
     this.#requests.holders.refresh();
     const [bytes = []] = await this.#readAll([route], maxBytes, null);
     // A copy, because a blob that is cached would keep the whole chunk in memory.
     return new Uint8Array(bytes);
+  }
+
+  /** Like `whole` for the root of a tree, with the blobs below it that the member expects this worker to lack. */
+  async root(route: Route, maxBytes: number): Promise<{ readonly bytes: Uint8Array; readonly ahead: BlobAhead[] }> {
+    this.#requests.holders.refresh();
+    const read = async () => {
+      const reader = await this.#request([route], { offset: 0, ahead: true }, null);
+      try {
+        const bytes = new Uint8Array(await readBlob(reader, route.name, maxBytes));
+        return { bytes, ahead: await readAhead(reader) };
+      } finally {
+        await reader.close();
+      }
+    };
+    return await this.#requests.repeat(() => this.#places.small.run(read));
   }
 
   /** Small blobs, in order, with as few requests as their limits allow. They may share buffers. @throws as `whole` */
@@ -85,7 +101,7 @@ export class Downloads {
       const begun = offset;
       let reader: ByteReader | null = null;
       try {
-        reader = await this.#request([route], offset, holder);
+        reader = await this.#request([route], { offset }, holder);
         const size = await readSize(reader);
         if (size !== name.size) throw invalid(`${formatName(name)} has ${size} bytes, not ${name.size} as declared`);
         for await (const bytes of reader.rest()) {
@@ -106,16 +122,10 @@ export class Downloads {
 
   #readAll(routes: readonly Route[], maxBytes: number, holder: MemberAddress | null): Promise<readonly Uint8Array[]> {
     const read = async (): Promise<readonly Uint8Array[]> => {
-      const reader = await this.#request(routes, 0, holder);
+      const reader = await this.#request(routes, { offset: 0 }, holder);
       try {
         const all: Uint8Array[] = [];
-        for (const { name } of routes) {
-          const size = await readSize(reader);
-          if (size > maxBytes) throw invalid(`${formatName(name)} has ${size} bytes, and may have ${maxBytes}`);
-          const bytes = (await reader.readExactly(size)) ?? cutShort();
-          if ((await digester(name.function))(bytes).hash !== name.hash) throw wrongBytes(name);
-          all.push(bytes);
-        }
+        for (const { name } of routes) all.push(await readBlob(reader, name, maxBytes));
         // The connection is used again only after the end of the answer.
         await reader.read();
         return all;
@@ -131,7 +141,11 @@ export class Downloads {
   }
 
   /** @param routes with the same root */
-  async #request(routes: readonly Route[], offset: number, holder: MemberAddress | null): Promise<ByteReader> {
+  async #request(
+    routes: readonly Route[],
+    options: Pick<ProvenRead, 'offset' | 'ahead'>,
+    holder: MemberAddress | null,
+  ): Promise<ByteReader> {
     const positions = new Map<Route, number>();
     const steps: Step[] = [];
     let root = '';
@@ -143,7 +157,7 @@ export class Downloads {
         : positions.getOrInsertComputed(route, () => steps.push([positionOf(parent), name.hash]));
     };
     const wanted = routes.map(positionOf);
-    const request = { root: this.#calls.held(root), steps, wanted, offset };
+    const request = { root: this.#calls.held(root), steps, wanted, ...options };
     const answer = await this.#requests.post('read', request, holder).catch(rethrowRefusal);
     // A holder that falls silent is not worth waiting for, because the current member can relay another copy.
     return new ByteReader(answer.body(Infinity, holder === null ? undefined : this.#requests.silentMs));
@@ -178,6 +192,35 @@ function requestsFor(routes: readonly Route<Digest>[]): readonly (readonly Route
       last.steps.add(step);
   }
   return requests.map((request) => request.routes);
+}
+
+/** A blob after its size. */
+async function readBlob(reader: ByteReader, name: BlobName, maxBytes: number): Promise<Uint8Array> {
+  const size = await readSize(reader);
+  if (size > maxBytes) throw invalid(`${formatName(name)} has ${size} bytes, and may have ${maxBytes}`);
+  return await readVerified(reader, { ...name, size });
+}
+
+/** The blobs up to the end of the answer, each after its digest, and in a buffer of its own. */
+async function readAhead(reader: ByteReader): Promise<BlobAhead[]> {
+  const ahead: BlobAhead[] = [];
+  for (let room: number = READ_AHEAD.bytes; ;) {
+    const digest = await readDigestHeader(reader).catch(rethrowMalformed);
+    if (digest === null) return ahead;
+    if ((room -= digest.size) < 0 || ahead.length === READ_AHEAD.blobs) throw wrongBytes(digest);
+    ahead.push({ digest, bytes: new Uint8Array(await readVerified(reader, digest)) });
+  }
+}
+
+/** A damaged answer is no fault of the job. */
+function rethrowMalformed(error: unknown): never {
+  throw error instanceof Rejection ? new Fault('corrupt', error.message) : error;
+}
+
+async function readVerified(reader: ByteReader, digest: Digest): Promise<Uint8Array> {
+  const bytes = (await reader.readExactly(digest.size)) ?? cutShort();
+  if ((await digester(digest.function))(bytes).hash !== digest.hash) throw wrongBytes(digest);
+  return bytes;
 }
 
 async function readSize(reader: ByteReader): Promise<number> {

@@ -23,8 +23,8 @@ const PROBLEM_BYTES = 64 * 1024;
 /** A request is sent again after a silence of this share of the patience, plus the time to store what it has sent. */
 const OVERLAP = { share: 1 / 6, storedBytesPerMs: 10_000, requestsMax: 4 };
 
-/** JSON, or a function that returns the bytes for each try. */
-type Body = Readonly<Record<string, unknown>> | (() => AsyncIterable<Uint8Array>);
+/** JSON, a few bytes, or a function that returns the bytes for each try. */
+type Body = Readonly<Record<string, unknown>> | Uint8Array | (() => AsyncIterable<Uint8Array>);
 
 /** A member has answered that it cannot reach the others. */
 class OthersUnreachable extends Fault {}
@@ -78,8 +78,8 @@ export class MemberRequests {
       const failed = requests.size === 0 ? reject : () => request.abort();
       requests.add(request);
       awaitSilence(0);
-      const bytes = typeof body === 'function' ? counted(body(), awaitSilence) : Buffer.from(JSON.stringify(body));
-      this.#send(address, path, bytes, request.signal).then((answer) => resolve({ answer, request }), failed);
+      const content = typeof body === 'function' ? () => counted(body(), awaitSilence) : body;
+      this.#send(address, path, content, request.signal).then((answer) => resolve({ answer, request }), failed);
     };
     try {
       send();
@@ -94,20 +94,13 @@ export class MemberRequests {
   }
 
   async #askPlacement(address: MemberAddress): Promise<Placement> {
-    const answer = await this.#send(address, 'placement', Buffer.from('{}'), AbortSignal.timeout(PATIENCE_MS));
+    const answer = await this.#send(address, 'placement', {}, AbortSignal.timeout(PATIENCE_MS));
     return (await jsonOf<FileAnswer<'placement'>>(answer, PLACEMENT_BYTES)).value;
   }
 
-  async #send(
-    address: MemberAddress,
-    path: string,
-    body: Buffer | AsyncIterable<Uint8Array>,
-    signal: AbortSignal,
-  ): Promise<HttpAnswer> {
-    const headers = {
-      authorization: `Bearer ${this.#options.token}`,
-      'content-type': body instanceof Uint8Array ? 'application/json' : 'application/octet-stream',
-    };
+  async #send(address: MemberAddress, path: string, content: Body, signal: AbortSignal): Promise<HttpAnswer> {
+    const { type, body } = encodeBody(content);
+    const headers = { authorization: `Bearer ${this.#options.token}`, 'content-type': type };
     const answer = await address.send(`${FILES_PATH}/${path}`, { method: 'POST', headers, body, signal });
     if (answer.status === 200 && answer.headers['content-type']?.startsWith('text/html') !== true) return answer;
     throw await errorOf(answer);
@@ -144,6 +137,12 @@ export class MemberRequests {
       [count, used] = [count + 1, this.#addresses.current];
     };
   }
+}
+
+function encodeBody(body: Body): { readonly type: string; readonly body: Uint8Array | AsyncIterable<Uint8Array> } {
+  if (typeof body === 'function') return { type: 'application/octet-stream', body: body() };
+  if (body instanceof Uint8Array) return { type: 'application/octet-stream', body };
+  return { type: 'application/json', body: Buffer.from(JSON.stringify(body)) };
 }
 
 async function* counted(source: AsyncIterable<Uint8Array>, sent: (bytes: number) => void): AsyncGenerator<Uint8Array> {

@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache';
 import { assert, Fault } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { type BlobName, type Digest, formatName, isEmptyBlob } from '../../../../src/content/cas/digest.ts';
+import { type BlobName, type Digest, formatName, isEmptyBlob, isWanted } from '../../../../src/content/cas/digest.ts';
 import { decodeDirectory, type Directory } from '../../../../src/content/cas/directory.ts';
 import { expectWithin } from '../../../../src/content/cas/tree.ts';
 import type { KeepOptions, TreeBlob, TreeBlobs } from '../../../blobs/api/job-trees.ts';
@@ -19,6 +19,7 @@ export interface RemoteTreeBlobsDependencies {
 }
 
 const FOLDER_BYTES = 16 * 1024 * 1024;
+const AHEAD_BYTES = 8 * 1024 * 1024;
 const OWN_BYTES = 16 * 1024 * 1024;
 
 /** The blobs of the cluster for the trees that a worker is writing or storing. */
@@ -29,6 +30,8 @@ export class RemoteTreeBlobs implements TreeBlobs {
   readonly own = bytesCache(OWN_BYTES);
   readonly #dependencies: RemoteTreeBlobsDependencies;
   readonly #folders = bytesCache(FOLDER_BYTES);
+  /** What members have sent with the roots of trees, by hash. */
+  readonly #ahead = bytesCache(AHEAD_BYTES);
   readonly #trees = new Set<TreeRoutes>();
 
   constructor(dependencies: RemoteTreeBlobsDependencies) {
@@ -96,6 +99,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
 
   async readFolder(name: BlobName): Promise<Uint8Array> {
     const bytes = this.inMemory(name) ?? (await this.#download(name));
+    if (!this.own.has(name.hash)) this.#folders.set(name.hash, bytes);
     let directory: Directory | undefined;
     // It is not known for which job the folder is read, so all trees that have reached it learn its entries.
     for (const routes of this.#trees) {
@@ -107,12 +111,14 @@ export class RemoteTreeBlobs implements TreeBlobs {
   }
 
   inMemory(name: BlobName): Uint8Array | undefined {
-    return isEmptyBlob(name) ? new Uint8Array() : (this.own.get(name.hash) ?? this.#folders.get(name.hash));
+    if (isEmptyBlob(name)) return new Uint8Array();
+    const bytes = this.own.get(name.hash) ?? this.#folders.get(name.hash) ?? this.#ahead.get(name.hash);
+    // The member explains why a wrong size is refused.
+    return bytes !== undefined && isWanted(name, bytes.length) ? bytes : undefined;
   }
 
   async putMany(blobs: readonly TreeBlob[], options: KeepOptions): Promise<void> {
-    const upload = this.#uploadOf(options);
-    await Promise.all(blobs.map(({ name, bytes }) => upload.put(name, bytes)));
+    await this.#uploadOf(options).putMany(blobs);
     for (const { name, bytes, kind } of blobs) if (kind === 'folder') this.#folders.set(name.hash, bytes);
   }
 
@@ -125,8 +131,11 @@ export class RemoteTreeBlobs implements TreeBlobs {
   }
 
   async #download(folder: BlobName): Promise<Uint8Array> {
-    const bytes = await this.#dependencies.downloads.whole(this.#routeToFolder(folder), DIRECTORY_BYTES_MAX);
-    this.#folders.set(folder.hash, bytes);
+    const { downloads } = this.#dependencies;
+    const route = this.#routeToFolder(folder);
+    if (route.parent !== null) return await downloads.whole(route, DIRECTORY_BYTES_MAX);
+    const { bytes, ahead } = await downloads.root(route, DIRECTORY_BYTES_MAX);
+    for (const blob of ahead) this.#ahead.set(blob.digest.hash, blob.bytes);
     return bytes;
   }
 

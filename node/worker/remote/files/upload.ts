@@ -7,12 +7,13 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { uploadInParts, type UploadPosition } from '../../../../src/client/http/upload-in-parts.ts';
 import { type Digest, formatName } from '../../../../src/content/cas/digest.ts';
 import { invalid } from '../../../../src/content/cas/directory.ts';
+import type { TreeBlob } from '../../../blobs/api/job-trees.ts';
 import { concat } from '../../../blobs/bytes/blob-bytes.ts';
 import { READ_ONLY } from '../../../blobs/trees/tree-of-folder.ts';
 import { BATCH, combineReceipts, digestHeader, NO_RECEIPT } from '../../../blobs/workers/transfer-format.ts';
 import { ByteReader } from '../../../platform/streams/byte-reader.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
-import type { UploadOwner } from '../../protocol/files.ts';
+import type { Sealed, UploadOwner, WriteAnswer } from '../../protocol/files.ts';
 import { isUnreachable, jsonOf, type MemberRequests } from './member-requests.ts';
 
 const CHUNK_BYTES = 256 * 1024;
@@ -20,6 +21,8 @@ const ANSWER_BYTES = 4096;
 /** Callers add small blobs over several turns of the event loop. */
 const GATHER_MS = 1;
 const REQUESTS_AT_ONCE = 2;
+/** For larger outputs, a request for the seal is a small part of the cost. */
+const SHORT_BYTES = 256 * 1024;
 
 type Query = Readonly<Record<string, string>>;
 type Source = () => AsyncIterable<Uint8Array>;
@@ -51,6 +54,7 @@ export class Upload {
     atOnce: REQUESTS_AT_ONCE,
   });
   #receipt = NO_RECEIPT;
+  #sealed: Sealed | null = null;
 
   /** @param places limits the requests of all uploads */
   constructor({ requests, places }: { requests: MemberRequests; places: Semaphore }, { job, kind }: UploadOwner) {
@@ -62,6 +66,31 @@ export class Upload {
   /** For all blobs that members have stored. */
   get receipt(): string {
     return this.#receipt;
+  }
+
+  /** The seal that came with the upload of this tree, if there was one. */
+  sealOf(root: string): Sealed | null {
+    return this.#sealed?.root === root ? this.#sealed : null;
+  }
+
+  /**
+   * Like `put` for each blob. Small outputs that are complete in one call are sealed by the same request.
+   * @param blobs if they are a whole tree, its root is the last
+   */
+  async putMany(blobs: readonly TreeBlob[]): Promise<void> {
+    const last = blobs.at(-1);
+    const isShort =
+      blobs.length <= BATCH.blobs && blobs.reduce((sum, { bytes }) => sum + bytes.length, 0) <= SHORT_BYTES;
+    if (this.#owner.kind !== 'outputs' || this.#sent.size > 0 || last?.kind !== 'folder' || !isShort) {
+      await Promise.all(blobs.map(({ name, bytes }) => this.put(name, bytes)));
+      return;
+    }
+    const unique = blobs.filter(({ name }) => this.#sent.size < this.#sent.add(name.hash).size);
+    const body = Buffer.concat(unique.flatMap(({ name, bytes }) => [digestHeader(name), bytes]));
+    const path = this.#pathOf('write', { root: formatName(last.name) });
+    const answer = await this.#requests.repeat(() => this.#send<WriteAnswer>(path, body));
+    this.#add(answer);
+    this.#sealed = answer.sealed ?? null;
   }
 
   /** Resolves once the blob is stored. @throws as `MemberRequests.post` */
@@ -134,7 +163,6 @@ export class Upload {
   }
 
   async #post<Answer = Receipted>(name: string, query: Query, source: Source): Promise<Answer> {
-    const path = `${name}?${new URLSearchParams({ ...this.#owner, ...query }).toString()}`;
     let failure: Error | null = null;
     // The request ends normally after a failure of the file, which would otherwise look like one of the network.
     // Only reads are guarded, because a request that fails throws its error into the generator.
@@ -147,10 +175,17 @@ export class Upload {
         await chunks.close();
       }
     };
-    const send = async () => await jsonOf<Answer>(await this.#requests.post(path, body), ANSWER_BYTES);
-    return await this.#places.run(send).finally(() => {
+    return await this.#send<Answer>(this.#pathOf(name, query), body).finally(() => {
       if (failure !== null) throw failure;
     });
+  }
+
+  #send<Answer>(path: string, body: Uint8Array | Source): Promise<Answer> {
+    return this.#places.run(async () => await jsonOf<Answer>(await this.#requests.post(path, body), ANSWER_BYTES));
+  }
+
+  #pathOf(name: string, query: Query): string {
+    return `${name}?${new URLSearchParams({ ...this.#owner, ...query }).toString()}`;
   }
 }
 

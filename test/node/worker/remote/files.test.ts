@@ -119,8 +119,8 @@ describe('a worker', () => {
     const isDifferent = ([path, content]: [string, string | Buffer]) =>
       !readFileSync(join(folder, path)).equals(Buffer.from(content));
     expect(Object.entries(files).filter(isDifferent)).toEqual([]);
-    // Three levels of folders, the small files, and each of the others.
-    expect(member.paths.splice(0)).toHaveLength(6);
+    // The folders, the remaining small files, and each of the others.
+    expect(member.paths.splice(0)).toHaveLength(4);
 
     await fetchTree(await member.transfers(), parseName(outputs.rootDigest));
     expect(member.paths).toEqual(['read', 'read', 'read']);
@@ -178,9 +178,32 @@ describe('a worker', () => {
 
   it('reads a batch of small files again that was changed', async () => {
     const { member, root } = await withInput('small');
-    member.troubles.push('none', 'changed');
+    member.troubles.push('changed', 'none', 'changed');
     expect(readFileSync(join(await fetchTree(await member.transfers(), root), 'file'), 'utf8')).toBe('small');
-    expect(member.paths).toHaveLength(3);
+    // The first answer had the file with the root, so the member does not send it again by itself.
+    expect(member.paths).toHaveLength(4);
+  });
+
+  it('stores small outputs with one request, and reads what is new in a tree with one', async () => {
+    const member = await serveFiles(store);
+    const [writer, reader] = [await member.transfers(), await member.transfers()];
+    const shared = Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`lib/${at % 10}/${at}`, `lib ${at}`]));
+    for (const number of [1, 2]) {
+      const job = member.assign(number, {});
+      const { outputs, sealed } = (await keep(
+        writer,
+        job,
+        await workWith({ ...shared, 'src/a/b': `main ${number}` }),
+      ))!;
+      expect(member.paths.splice(0)).toEqual(['write']);
+      expect(sealed).toMatchObject({ root: outputs.rootDigest, bytes: outputs.bytes });
+      expect(member.macs.isSealed(job, 'outputs', sealed!)).toBe(true);
+      member.assign(10 + number, { inputs: { rootDigest: outputs.rootDigest } });
+      const folder = await fetchTree(reader, parseName(outputs.rootDigest));
+      expect(readFileSync(join(folder, 'src/a/b'), 'utf8')).toBe(`main ${number}`);
+      const requests = member.paths.splice(0);
+      if (number === 2) expect(requests).toEqual(['read']);
+    }
   });
 
   it('divides small files into requests that members accept', async () => {
@@ -459,6 +482,37 @@ describe('a member', () => {
       await member.ask('other', `write?job=${job}&kind=cache`, body),
     ];
     expect(refused.map(({ status }) => status)).toEqual(refused.map(() => 403));
+  });
+
+  it('seals a tree with its upload only if the upload has all its blobs', async () => {
+    const member = await serveFiles(store);
+    const { id: job } = member.assign(1, {});
+    const file = Buffer.from('of another project');
+    const inner = folderWith(await put(file));
+    const directories = [{ name: 'inner', digest: await put(inner) }];
+    const root = encodeDirectory({ files: [], directories, symlinks: [] });
+    const write = async (...blobs: readonly Uint8Array[]) => {
+      const body = Buffer.concat(blobs.flatMap((bytes) => [digestHeader(digestOf(bytes)), bytes]));
+      const path = `write?job=${job}&kind=outputs&root=${formatName(digestOf(root))}`;
+      return Object.keys((await member.ask('one', path, body)).json<object>());
+    };
+    expect(await write(root)).toEqual(['receipt']);
+    expect(await write(inner, root)).toEqual(['receipt']);
+    expect(await write(file, inner, root)).toEqual(['receipt', 'sealed']);
+  });
+
+  it('sends nothing ahead that a file or a manifest names', async () => {
+    const secret = Buffer.from('a secret of another project');
+    const { member, root, file } = await withInput(folderWith(await put(secret)));
+    const ticket = member.macs.ticket('one' as NodeId, formatName(file), {
+      kind: 'blob',
+      reason: `inputs ${formatName(root)}`,
+    });
+    for (const request of [reading(root), reading(root, [file.hash]), reading(file, [], [ticket])]) {
+      const { status, text } = await member.ask('one', 'read', { ...request, ahead: true });
+      expect(status).toBe(200);
+      expect(text).not.toContain(secret.toString());
+    }
   });
 
   it('checks the hashes of what a worker stores, and limits its sum', async () => {

@@ -33,7 +33,8 @@ function setUpTrees() {
     asked.push(pathOf(route));
     return stored.get(route.name.hash);
   };
-  const downloads = { whole, many: (routes: readonly Route[]) => Promise.all(routes.map(whole)) };
+  const root = async (route: Route) => ({ bytes: await whole(route), ahead: [] });
+  const downloads = { whole, root, many: (routes: readonly Route[]) => Promise.all(routes.map(whole)) };
   const folderOf = (files: readonly Digest[], folders: readonly Digest[] = []): Digest => {
     const bytes = encodeDirectory({
       files: files.map((digest, at) => ({ name: `file${at}`, digest, executable: false, mode: null })),
