@@ -33,6 +33,7 @@ import type {
   Placement,
   ProvenRead,
   Receipt,
+  Transferred,
   WorkerBlobs,
   WorkerPut,
 } from './api/worker-blobs.ts';
@@ -54,6 +55,7 @@ import { type BlobNetwork, type BulkSettings, type StartNetwork, startNetwork } 
 import type { BlobMember, BlobMembers, Holders } from './peers/holders.ts';
 import { putAll } from './put-all.ts';
 import { Replication } from './replication.ts';
+import { ResultBlobs } from './results/result-blobs.ts';
 import { ResultTable } from './results/result-table.ts';
 import { Results } from './results/results.ts';
 import { FolderCache } from './trees/folder-cache.ts';
@@ -84,6 +86,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   /** Folders of trees: the jobs of a graph share most of them, and the outputs of one job are soon read by the next. */
   readonly folders: FolderCache;
   readonly uploads: Uploads;
+  readonly resultBlobs: ResultBlobs;
   readonly #local: LocalStore;
   readonly #cluster: ClusterStore;
   readonly #small: SmallReads;
@@ -146,6 +149,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     this.#holders = holders;
     this.#cluster = cluster;
     this.#small = new SmallReads({ local, peers, holders, readOne: (digest) => readListed(this, digest) });
+    this.resultBlobs = new ResultBlobs({ local, cluster, small: this.#small, logger, now: Date.now }, limits);
     this.folders = new FolderCache((name) => readDirectory(this, name), {
       maxBytes: limits.folderBytes,
     });
@@ -244,6 +248,18 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     await this.#trees.materialise(parts, folder, signal, sharing);
   }
 
+  async lendInputs(...loan: Parameters<JobTrees['lendInputs']>): Promise<boolean> {
+    return await this.#trees.lendInputs(...loan);
+  }
+
+  async takeBackInputs(loan: string, places: readonly string[]): Promise<void> {
+    await this.#trees.takeBackInputs(loan, places);
+  }
+
+  async detachFolders(...folders: Parameters<JobTrees['detachFolders']>): Promise<void> {
+    await this.#trees.detachFolders(...folders);
+  }
+
   async keep(places: OutputPlaces): Promise<Outputs | null> {
     return await this.#trees.keep(places);
   }
@@ -263,11 +279,11 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     return { self: this.#options.network.self, holders: this.#holders.all(), copies: this.#options.copies };
   }
 
-  async readProven(read: ProvenRead): Promise<OpenBlob['stream']> {
+  async readProven(read: ProvenRead): Promise<Transferred> {
     return await this.#proven.read(read);
   }
 
-  async putForWorker(source: AsyncIterable<Uint8Array>, put: WorkerPut): Promise<Receipt> {
+  async putForWorker(source: Transferred, put: WorkerPut): Promise<Receipt> {
     return await putForWorker(source, this.#cluster, put);
   }
 
@@ -320,6 +336,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     if (!levelHas(level, 'packs')) return;
     this.#local.allowPacks();
     this.#replication.peers.allowBatches();
+    if (levelHas(level, 'localBuildLookups')) this.#holders.spreadResults(this.#limits.resultCopies);
   }
 
   async setKeys(keys: NetworkKeys): Promise<void> {
@@ -377,6 +394,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     // The network is closed first, so that nothing below waits for an answer from another member.
     await (await this.#network?.catch(() => null))?.close();
     await this.#running;
+    await this.resultBlobs.close();
     await this.uploads.close();
     await (await this.#results?.catch(() => null))?.close();
     await this.#local.close();

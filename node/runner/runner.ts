@@ -43,6 +43,8 @@ export interface RunnerDependencies {
   readonly enclosures: Enclosures;
   /** What is missing for others. */
   readonly missing: ReadonlyMap<Isolation, string>;
+  /** As in `OfferedIsolations`. */
+  readonly overlays: ReadonlyMap<Isolation, true | string>;
   /** As in `OfferedIsolations`; null if all limits hold. */
   readonly unenforced: string | null;
   /** Resolves once each isolation is in `enclosures` or `missing`. */
@@ -232,10 +234,11 @@ export class Runner {
     const { incarnation } = this.#options;
     const { held } = this.#attempts;
     const { heldAndroid } = this.#devices;
-    const { enclosures, missing, unenforced } = this.#dependencies;
+    const { enclosures, missing, overlays, unenforced } = this.#dependencies;
     const offered = {
       isolations: [...enclosures.keys()],
       missing: Object.fromEntries(missing),
+      overlays: Object.fromEntries(overlays),
       ...(unenforced !== null && { unenforced }),
       ...(heldAndroid.length > 0 && { heldAndroid }),
     };

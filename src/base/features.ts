@@ -221,7 +221,7 @@ export const FEATURES = {
   pipelineNumbers: 4,
   /** The repository of a pipeline consists of several git packs, which later pipelines reuse. */
   incrementalSources: 5,
-  /** Every member gets the small blobs and results of builds, and answers look-ups from its own store. */
+  /** The results of actions are written to more members than blobs are, usually to all. */
   localBuildLookups: 5,
 
   // The cluster

@@ -79,7 +79,7 @@ export class WarmRunners {
   }
 }
 
-/** What a machine loads for a job. It keeps nothing of a cache that the job only writes. */
+/** What a machine loads for a job. A job gains nothing from a cache that it only writes. */
 function contentsOf({ image, inputs, caches, project = DEFAULT_NAME }: FilesOfJob): readonly UsedContent[] {
   const contents: UsedContent[] = [];
   if (inputs?.rootDigest !== undefined) contents.push({ key: inputs.rootDigest, isLarge: false });

@@ -15,10 +15,35 @@ export interface TreePart {
  */
 export type InputSharing = 'shared' | 'own' | 'writable' | 'cache';
 
+export interface FileOwner {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** How an attempt borrows a folder with its inputs. */
+export interface LoanTerms {
+  /** Identifies the loan until the folder is taken back. */
+  readonly loan: string;
+  readonly sharing: InputSharing;
+  /** Who gets the folders, and the files that only their owner may read or change. Null: the user of this process. */
+  readonly owner: FileOwner | null;
+}
+
+/** The layers of a work folder that was mounted as an overlay. */
+export interface OverlayFolders {
+  /** What the job has created or changed. */
+  readonly work: string;
+  readonly inputs: string;
+}
+
 /** The locations of a job's outputs. */
 export interface OutputPlaces {
   /** The work folder of the job; `patterns` select the files to keep. */
   readonly work: string;
+  /** The lower layer, if the job saw its work folder as an overlay. */
+  readonly inputs?: string;
+  /** The job saw its folders at `ISOLATED_PATHS`. */
+  readonly isIsolated?: true;
   /** The folder that the job received as QUORATE_OUTPUTS; everything in it is kept. Null: only `patterns` count. */
   readonly outputs: string | null;
   /** Paths relative to the work folder, which include all their contents, or glob patterns such as `reports/*.xml`. */
@@ -46,6 +71,24 @@ export interface JobTrees {
    *   machine cannot write files
    */
   materialise(parts: readonly TreePart[], folder: string, signal: AbortSignal, sharing?: InputSharing): Promise<void>;
+  /**
+   * As `materialise`, but makes the folder from those of earlier jobs, and writes only the difference.
+   * @returns false if the inputs are too small for that. The folder is an ordinary one then, and is not taken back
+   */
+  lendInputs(parts: readonly TreePart[], folder: string, signal: AbortSignal, terms: LoanTerms): Promise<boolean>;
+  /**
+   * Ends a loan, and keeps its folder for later jobs. Nothing may have changed that folder.
+   * @param places where the folder may be. If it is at none of them, it is given up
+   * @throws Fault `diskFull`, `diskFailed`
+   */
+  takeBackInputs(loan: string, places: readonly string[]): Promise<void>;
+  /**
+   * Makes folders of an ended job complete in the upper layer, so that they can be moved elsewhere. If that takes files
+   * from the lower one, its loan is given up.
+   * @param paths relative to the work folder
+   * @throws Fault `diskFull`, `diskFailed`
+   */
+  detachFolders(loan: string, overlay: OverlayFolders, paths: readonly string[]): Promise<void>;
   /**
    * Stores a job's outputs as blobs.
    * @returns null when there are none
@@ -96,7 +139,7 @@ export interface TreeBlobs {
 export interface JobTreesOptions {
   /** The folder that caches input files between jobs, on the same file system as the folders of the jobs. */
   readonly filesFolder: string;
-  /** Maximum total size of the cached files. */
+  /** Maximum total size of the cached files, and of the input folders that are kept beside that folder. */
   readonly filesBytes: number;
   /** As in `FileCacheOptions`. */
   readonly spaceBytes?: number | undefined;

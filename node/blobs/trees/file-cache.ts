@@ -17,6 +17,8 @@ export interface FileCacheOptions {
   readonly maxBytes: number;
   /** The space that input files may use, if that is less than their file system shows. */
   readonly spaceBytes?: number | undefined;
+  /** What kept input folders occupy. It counts towards both limits. Default: nothing. */
+  readonly keptBytes?: () => number;
   /** The space on the disk of the folder; replaced in tests. */
   readonly room?: () => Room;
 }
@@ -32,9 +34,10 @@ export const FILES_PER_TURN = 128;
  * hash was checked.
  */
 export class FileCache {
+  /** The space that is left for input files. */
+  readonly room: () => Room;
   readonly #folder: string;
-  readonly #maxBytes: number;
-  readonly #room: () => Room;
+  readonly #maxBytes: () => number;
   /** The sizes by name, least recently used first. */
   readonly #sizes = new Map<string, number>();
   readonly #unverified = new Set<string>();
@@ -44,13 +47,13 @@ export class FileCache {
 
   private constructor(
     folder: string,
-    { maxBytes, spaceBytes = Infinity, room = () => roomNow(folder) }: FileCacheOptions,
+    { maxBytes, spaceBytes = Infinity, keptBytes = () => 0, room = () => roomNow(folder) }: FileCacheOptions,
   ) {
     this.#folder = folder;
-    this.#maxBytes = maxBytes;
-    this.#room = () => {
+    this.#maxBytes = () => maxBytes - keptBytes();
+    this.room = () => {
       const { free, total } = room();
-      return { free: Math.min(free, spaceBytes - this.#bytes), total: Math.min(total, spaceBytes) };
+      return { free: Math.min(free, spaceBytes - this.#bytes - keptBytes()), total: Math.min(total, spaceBytes) };
     };
   }
 
@@ -140,9 +143,9 @@ export class FileCache {
 
   /** Removes files while they exceed the limit. @param except the name of a file that is needed */
   async trim(except: string): Promise<void> {
-    if (this.#bytes <= this.#maxBytes) return;
+    if (this.#bytes <= this.#maxBytes()) return;
     for (const name of this.#sizes.keys()) {
-      if (this.#bytes <= this.#maxBytes) return;
+      if (this.#bytes <= this.#maxBytes()) return;
       if (name !== except) await this.remove(name);
     }
   }
@@ -170,15 +173,15 @@ export class FileCache {
    */
   async giveWay(removable: number): Promise<void> {
     for (const name of this.#sizes.keys()) {
-      const { free, total } = this.#room();
-      if (this.#bytes <= this.#maxBytes && !isFreeBelow({ free: free + removable, total }, AMPLE)) break;
+      const { free, total } = this.room();
+      if (this.#bytes <= this.#maxBytes() && !isFreeBelow({ free: free + removable, total }, AMPLE)) break;
       await this.remove(name);
     }
     this.expectRoom(0, removable);
   }
 
   hasRoom(bytes: number): boolean {
-    const { free, total } = this.#room();
+    const { free, total } = this.room();
     return !isFreeBelow({ free: free - bytes, total }, NEARLY_FULL);
   }
 
@@ -187,7 +190,7 @@ export class FileCache {
     if (this.hasRoom(bytes - removable)) return;
     throw new Fault(
       'diskFull',
-      `the disk is full: it has ${this.#room().free} bytes left, some of which are reserved for the log, and no room for ${bytes} bytes of input files`,
+      `the disk is full: it has ${this.room().free} bytes left, some of which are reserved for the log, and no room for ${bytes} bytes of input files`,
       { causedBy: 'machine' },
     );
   }

@@ -1,6 +1,7 @@
 import { closeSync, fchmodSync, futimesSync, openSync, writeSync } from 'node:fs';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
+import type { FileNode } from '../../../src/content/cas/directory.ts';
 import type { InputSharing } from '../api/job-trees.ts';
 
 /** Programs such as ssh refuse a key that other users can read, so a file that only its owner could read stays so. */
@@ -15,6 +16,11 @@ export type FileKind = keyof typeof KINDS;
 export interface InputFile {
   readonly digest: Digest;
   readonly kind: FileKind;
+  /**
+   * It is linked into a folder that is kept. Such a file is cached apart from those of plain processes, which can change
+   * theirs: nothing would notice that in a kept folder.
+   */
+  readonly isKept?: true;
 }
 
 /**
@@ -30,16 +36,28 @@ const CACHE_TIME = Date.UTC(1999, 0, 1) / 1000;
 const OWNER_MAY_WRITE = 0o200;
 const OTHERS_MAY_READ = 0o004;
 
+export function kindOf({ executable, mode }: Pick<FileNode, 'executable' | 'mode'>): FileKind {
+  const isPrivate = mode !== null && (mode & OTHERS_MAY_READ) === 0;
+  if (isPrivate) return executable ? 'privateExecutable' : 'private';
+  return executable ? 'executable' : 'plain';
+}
+
+/** Whether a job can use the file as intended only if its user owns it. */
+export function needsOwner(kind: FileKind, sharing: InputSharing): boolean {
+  const mode = fileMode(kind, sharing);
+  return (mode & OWNER_MAY_WRITE) !== 0 || (mode & OTHERS_MAY_READ) === 0;
+}
+
 export function fileMode(kind: FileKind, sharing: InputSharing): number {
   return KINDS[kind].mode | (sharing === 'writable' || sharing === 'cache' ? OWNER_MAY_WRITE : 0);
 }
 
 /**
  * The user of a job can read a private file only as its owner, so it needs a copy. Small ones are copied here, where
- * that is much cheaper than the processes that the runner would start for each.
+ * that is much cheaper than the processes that the runner would start for each. The runner copies none in a kept folder.
  */
-export function chooseSharing({ digest, kind }: InputFile, wanted: InputSharing): InputSharing {
-  const isCopied = (KINDS[kind].mode & OTHERS_MAY_READ) === 0 && digest.size <= LIMITS.batchedBlobBytes;
+export function chooseSharing({ digest, kind, isKept }: InputFile, wanted: InputSharing): InputSharing {
+  const isCopied = needsOwner(kind, 'shared') && (isKept === true || digest.size <= LIMITS.batchedBlobBytes);
   return wanted === 'shared' && isCopied ? 'own' : wanted;
 }
 
@@ -49,8 +67,8 @@ export function modificationTime(sharing: InputSharing): number {
 }
 
 /** Files with the same name can be links to each other. */
-export function cacheFileName({ digest, kind }: InputFile): string {
-  return digest.hash + KINDS[kind].suffix;
+export function cacheFileName({ digest, kind, isKept }: InputFile): string {
+  return digest.hash + KINDS[kind].suffix + (isKept ? '.k' : '');
 }
 
 /** Fails if there is something at the path, also a link. @throws a system error */

@@ -1,29 +1,18 @@
-import { lstatSync, realpathSync } from 'node:fs';
-import { join, posix } from 'node:path';
+import { realpathSync } from 'node:fs';
+import { posix } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { errorCode } from '../../../src/base/errors.ts';
 import { invalid } from '../../../src/content/cas/directory.ts';
 import { type PathPattern, pathPattern } from '../../../src/jobs/path-pattern.ts';
+import { ISOLATED_PATHS } from '../../platform/attempts/attempt-layout.ts';
 import type { OutputPlaces } from '../api/job-trees.ts';
-import { describeAt, scanFolder, type ScannedEntry } from './scan-folder.ts';
+import { ifExists, type Inspector, PLAIN_INSPECTOR } from './inspector.ts';
+import { JobFolder, OUTSIDE, relativeTo } from './job-folder.ts';
+import type { ScannedEntry } from './scan-folder.ts';
 
-const ABSENT = new Set(['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP']);
-
-/** No path in the work folder is this one. */
-const OUTSIDE = '..';
+type Places = Pick<OutputPlaces, 'work' | 'outputs' | 'patterns' | 'isIsolated'>;
 
 /** Yield to the event loop after this many paths: an action may declare tens of thousands. */
 const PATHS_PER_TURN = 256;
-
-/** How folders and single entries are looked at. */
-export interface Inspector {
-  /** As `scanFolder`. */
-  scan(folder: string): AsyncIterable<ScannedEntry>;
-  /** As `describeAt`. */
-  describe(source: string, path: string): ScannedEntry;
-}
-
-const PLAIN_INSPECTOR: Inspector = { scan: scanFolder, describe: describeAt };
 
 /**
  * The outputs to keep: each path once, folders before their contents. Symbolic links with absolute targets in the folders
@@ -31,7 +20,7 @@ const PLAIN_INSPECTOR: Inspector = { scan: scanFolder, describe: describeAt };
  * @throws as `entriesIn`
  */
 export async function* findOutputs(
-  places: Pick<OutputPlaces, 'work' | 'outputs' | 'patterns'>,
+  places: Places,
   inspector: Inspector = PLAIN_INSPECTOR,
 ): AsyncGenerator<ScannedEntry, void> {
   let roots: readonly string[] | null = null;
@@ -46,8 +35,18 @@ export function foldersOf({ work, outputs }: Pick<OutputPlaces, 'work' | 'output
 }
 
 /** Both folders have one tree. A process may know them by their path without symbolic links. */
-function rootsOf({ work, outputs }: Pick<OutputPlaces, 'work' | 'outputs'>): readonly string[] {
-  return foldersOf({ work, outputs }).flatMap((folder) => [folder, ifExists(() => realpathSync(folder)) ?? folder]);
+function rootsOf(places: Places): readonly string[] {
+  const roots = foldersOf(places).flatMap((folder) => [folder, ifExists(() => realpathSync(folder)) ?? folder]);
+  return places.isIsolated ? [...roots, ...Object.values(ISOLATED_PATHS)] : roots;
+}
+
+/** The path at which this process finds what the job saw at an absolute one. */
+function onMachine({ work, outputs, isIsolated }: Places, path: string): string {
+  if (!isIsolated) return path;
+  const inWork = relativeTo(ISOLATED_PATHS.work, path);
+  if (inWork !== null) return `${work}/${inWork}`;
+  const inOutputs = relativeTo(ISOLATED_PATHS.outputs, path);
+  return inOutputs === null || outputs === null ? path : `${outputs}/${inOutputs}`;
 }
 
 function relativeTarget(
@@ -66,17 +65,16 @@ function relativeTarget(
  * @throws Rejection `invalidTree` for a path that exists in both folders or leads out of the work folder; a system error
  *   when one cannot be read
  */
-async function* entriesIn(
-  { work, outputs, patterns }: Pick<OutputPlaces, 'work' | 'outputs' | 'patterns'>,
-  inspector: Inspector,
-): AsyncGenerator<ScannedEntry, void> {
+async function* entriesIn(places: Places, inspector: Inspector): AsyncGenerator<ScannedEntry, void> {
+  const open = (folder: string) => new JobFolder(folder, inspector, (path) => onMachine(places, path));
+  const work = open(places.work);
   const known = new Map<string, ScannedEntry['kind']>();
-  for await (const entry of isFolder(work) ? matching(work, patterns, inspector, known) : []) {
+  for await (const entry of work.exists ? matching(work, places.patterns, known) : []) {
     known.set(entry.path, entry.kind);
     yield entry;
   }
-  if (outputs === null || !isFolder(outputs)) return;
-  for await (const entry of inspector.scan(outputs)) {
+  const outputs = places.outputs === null ? null : open(places.outputs);
+  for await (const entry of outputs?.exists ? outputs.entriesFrom('') : []) {
     const before = known.get(entry.path);
     if (before === 'directory' && entry.kind === 'directory') continue;
     if (before !== undefined) throw invalid(`${entry.path} is both in QUORATE_OUTPUTS and among the outputs`);
@@ -88,23 +86,33 @@ type Known = ReadonlyMap<string, ScannedEntry['kind']>;
 
 /** One walk for all patterns, limited to folders that can contain a match. @param known what was yielded before */
 async function* matching(
-  work: string,
+  work: JobFolder,
   patterns: readonly string[],
-  inspector: Inspector,
   known: Known,
 ): AsyncGenerator<ScannedEntry, void> {
-  const { named, globs, roots, linked } = await classifyPatterns(work, patterns, inspector);
+  const { named, globs, roots, linked } = await classifyPatterns(work, patterns);
   const isWanted = (path: string): boolean => named.has(path) || globs.some((matches) => matches(path));
+  // Otherwise a pattern such as `*.o` would visit every input file.
+  const deepest = patterns.reduce(
+    (most, pattern) => Math.max(most, pattern.includes('**') ? Infinity : depthOf(pattern)),
+    0,
+  );
   for (const root of outermost(roots)) {
     let within = named.has('') ? '' : null;
-    for await (const entry of from(work, root, inspector)) {
+    const descends = (folder: string) =>
+      (within !== null && `${folder}/`.startsWith(within)) || depthOf(folder) < deepest;
+    for await (const entry of work.entriesFrom(root, descends)) {
       const isInside = within !== null && entry.path.startsWith(within);
       if (!isInside && !isWanted(entry.path)) continue;
       if (!isInside) within = entry.kind === 'directory' ? `${entry.path}/` : null;
       yield entry;
     }
   }
-  for (const link of linked) yield* entriesThroughLink(work, link, inspector, known);
+  for (const link of linked) yield* entriesThroughLink(work, link, known);
+}
+
+function depthOf(path: string): number {
+  return path.split('/').length;
 }
 
 /** Outputs that were named by a path through a symbolic link. */
@@ -117,13 +125,12 @@ interface Linked {
 
 /** Keeps the entries at the path by which they were named, with a folder in place of the link. */
 async function* entriesThroughLink(
-  work: string,
+  work: JobFolder,
   { path, target, matches }: Linked,
-  inspector: Inspector,
   known: Known,
 ): AsyncGenerator<ScannedEntry, void> {
   let within: string | null = null;
-  for await (const entry of from(work, target, inspector)) {
+  for await (const entry of work.entriesFrom(target)) {
     const named = posix.join(path, posix.relative(target, entry.path));
     const isInside = within !== null && named.startsWith(within);
     if (!isInside && !matches(named)) continue;
@@ -136,24 +143,13 @@ async function* entriesThroughLink(
   }
 }
 
-/**
- * Where a path leads that goes through symbolic links, relative to the work folder. Null when nothing is there;
- * `OUTSIDE`: out of the work folder.
- */
-function targetOf(work: string, path: string): string | null {
-  const real = ifExists(() => realpathSync(join(work, path)));
-  if (real === null) return null;
-  const target = posix.relative(realpathSync(work), real);
-  return target.startsWith('../') ? OUTSIDE : target;
-}
-
 function foldersAbove(path: string): readonly string[] {
   const parts = path.split('/');
   return parts.slice(1).map((_, i) => parts.slice(0, i + 1).join('/'));
 }
 
 /** Separates paths that exist literally from glob patterns, and finds the folders to search. The work folder is ''. */
-async function classifyPatterns(work: string, patterns: readonly string[], inspector: Inspector) {
+async function classifyPatterns(work: JobFolder, patterns: readonly string[]) {
   const named = new Set<string>();
   const globs: PathPattern[] = [];
   const roots = new Set<string>();
@@ -162,14 +158,14 @@ async function classifyPatterns(work: string, patterns: readonly string[], inspe
     if ((at + 1) % PATHS_PER_TURN === 0) await nextTurn();
     const pattern = posix.normalize(written).replace(/\/$/, '');
     const path = pattern === '.' ? '' : pattern;
-    if (path === '' || entryAt(work, path, inspector) !== null) {
+    if (path === '' || work.entryAt(path) !== null) {
       named.add(path);
       roots.add(path);
       continue;
     }
     const base = fixedPartOf(pattern);
-    const isPlain = base === '' || (base !== pattern && entryAt(work, base, inspector)?.kind === 'directory');
-    const target = isPlain ? base : targetOf(work, base);
+    const isPlain = base === '' || (base !== pattern && work.entryAt(base)?.kind === 'directory');
+    const target = isPlain ? base : work.targetOf(base);
     if (target === null) continue;
     if (target === OUTSIDE) {
       // A pattern finds nothing there, as it does in folders that do not exist.
@@ -198,41 +194,9 @@ function outermost(paths: ReadonlySet<string>): readonly string[] {
   return [...paths].filter((path) => !isIn(path));
 }
 
-/** The entry at a path, followed by its contents. */
-async function* from(work: string, path: string, inspector: Inspector): AsyncGenerator<ScannedEntry, void> {
-  if (path === '') return yield* inspector.scan(work);
-  const entry = entryAt(work, path, inspector);
-  if (entry === null) return;
-  yield entry;
-  if (entry.kind !== 'directory') return;
-  for await (const found of inspector.scan(join(work, path))) yield { ...found, path: posix.join(path, found.path) };
-}
-
-/** The job may have replaced or removed the folder. */
-function isFolder(path: string): boolean {
-  return ifExists(() => lstatSync(path).isDirectory()) ?? false;
-}
-
-/** Null when there is no such entry or its path leads through a symbolic link. */
-function entryAt(work: string, path: string, inspector: Inspector): ScannedEntry | null {
-  for (let end = path.indexOf('/'); end !== -1; end = path.indexOf('/', end + 1)) {
-    if (!isFolder(join(work, path.slice(0, end)))) return null;
-  }
-  return ifExists(() => inspector.describe(join(work, path), path));
-}
-
 /** The folders of a pattern before its first part with a wildcard. */
 function fixedPartOf(pattern: string): string {
   const parts = pattern.split('/');
   const first = parts.findIndex((part) => /[*?[\]{}()!]/.test(part));
   return first === -1 ? pattern : parts.slice(0, first).join('/');
-}
-
-function ifExists<Result>(find: () => Result): Result | null {
-  try {
-    return find();
-  } catch (error) {
-    if (ABSENT.has(errorCode(error) ?? '')) return null;
-    throw error;
-  }
 }

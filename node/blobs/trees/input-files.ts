@@ -5,6 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert, errorCode } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
+import type { Room } from '../../platform/fs/disk-room.ts';
 import type { InputSharing, TreeBlobs } from '../api/job-trees.ts';
 import { FileCache, type FileCacheOptions, FILES_PER_TURN, UNFINISHED } from './file-cache.ts';
 import { type FileKind, type InputFile, fileMode, cacheFileName, modificationTime } from './file-kinds.ts';
@@ -118,8 +119,12 @@ export class InputFiles {
    * @param most the total size of the files, in which equal ones count several times
    * @throws Fault `diskFull` if they do not fit even without the other cached files
    */
-  async expectRoom(most: number, files: AsyncIterable<InputFile>, sharing: InputSharing = 'shared'): Promise<void> {
-    if (this.#cache.hasRoom(sharing === 'shared' ? most : 2 * most)) return;
+  async expectRoom(
+    most: number,
+    files: AsyncIterable<InputFile> | Iterable<InputFile>,
+    sharing: InputSharing = 'shared',
+  ): Promise<void> {
+    if (this.hasRoom(most, sharing)) return;
     const seen = new Set<string>();
     let [missing, cached] = [0, 0];
     for await (const file of files) {
@@ -131,6 +136,21 @@ export class InputFiles {
       else missing += size;
     }
     if (missing > 0) this.#cache.expectRoom(missing, this.#cache.bytes - cached);
+  }
+
+  /** Whether files of this total size fit on the disk even if none is cached. A copy may also be added to the cache. */
+  hasRoom(bytes: number, sharing: InputSharing): boolean {
+    return this.#cache.hasRoom(sharing === 'shared' ? bytes : 2 * bytes);
+  }
+
+  /** As in `FileCache`. */
+  room(): Room {
+    return this.#cache.room();
+  }
+
+  /** Removes cached files while they exceed their limit. */
+  async trim(): Promise<void> {
+    await this.#cache.trim('');
   }
 
   /** As `FileWriter.settled`. */

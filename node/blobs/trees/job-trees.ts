@@ -3,13 +3,27 @@ import { rm, writeFile } from 'node:fs/promises';
 import { Rejection } from '../../../src/base/errors.ts';
 import { formatName } from '../../../src/content/cas/digest.ts';
 import type { Outputs } from '../../../src/jobs/job.ts';
-import { diskUsage } from '../../platform/fs/disk-room.ts';
+import { AMPLE, diskUsage, isFreeBelow } from '../../platform/fs/disk-room.ts';
 import { withStorageErrors } from '../../platform/fs/storage-error.ts';
-import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, TreePart } from '../api/job-trees.ts';
-import { chooseSharing } from './file-kinds.ts';
+import type {
+  InputSharing,
+  JobTrees,
+  JobTreesOptions,
+  LoanTerms,
+  OutputPlaces,
+  OverlayFolders,
+  TreeBlobs,
+  TreePart,
+} from '../api/job-trees.ts';
+import { chooseSharing, type InputFile } from './file-kinds.ts';
 import { findOutputs, foldersOf } from './find-outputs.ts';
 import { type InputBlobs, InputFiles } from './input-files.ts';
+import { InputLoans } from './input-loans.ts';
+import { PLAIN_INSPECTOR } from './inspector.ts';
+import { relativeTo } from './job-folder.ts';
+import { KeptFolders } from './kept-folders.ts';
 import { materialise, type TreeSource } from './materialise.ts';
+import { OverlayLayers } from './overlay-layers.ts';
 import { putTree } from './put-tree.ts';
 import { openListed } from './read-directory.ts';
 import { type FolderTree, treeOf } from './tree-of-folder.ts';
@@ -18,9 +32,14 @@ import { UserOutputs } from './user-outputs.ts';
 /** A partial measurement of this length is enough to decide whether the files of a folder fill the disk. */
 const MEASURE_MS = 2_000;
 
+/** Kept folders may take this part of the limit of input files. The cached files give way to them. */
+const KEPT_PART = 0.5;
+
 export class DiskJobTrees implements JobTrees {
   readonly #blobs: TreeBlobs;
   readonly #files: InputFiles;
+  readonly #kept: KeptFolders;
+  readonly #loans: InputLoans;
   readonly #outputBytes: number;
 
   /** @throws a system error */
@@ -33,13 +52,23 @@ export class DiskJobTrees implements JobTrees {
       areHere: async (digests) => (await blobs.areHere?.(digests)) ?? [],
       write: async (digest, path) => writeFile(path, await openListed(blobs, digest), { flag: 'wx', mode: 0o600 }),
     };
-    const files = await InputFiles.open(filesFolder, source, { maxBytes: filesBytes, spaceBytes });
-    return new DiskJobTrees(blobs, files, outputBytes);
+    const kept = new KeptFolders(`${filesFolder}-kept`, { maxBytes: filesBytes * KEPT_PART, room: () => files.room() });
+    const files: InputFiles = await InputFiles.open(filesFolder, source, {
+      maxBytes: filesBytes,
+      spaceBytes,
+      keptBytes: () => kept.bytes,
+    });
+    return new DiskJobTrees({ blobs, files, kept }, outputBytes);
   }
 
-  private constructor(blobs: TreeBlobs, files: InputFiles, outputBytes: number) {
+  private constructor(
+    { blobs, files, kept }: { readonly blobs: TreeBlobs; readonly files: InputFiles; readonly kept: KeptFolders },
+    outputBytes: number,
+  ) {
     this.#blobs = blobs;
     this.#files = files;
+    this.#kept = kept;
+    this.#loans = new InputLoans({ kept, files });
     this.#outputBytes = outputBytes;
   }
 
@@ -52,6 +81,35 @@ export class DiskJobTrees implements JobTrees {
     await withStorageErrors('writing the inputs of a job', () => this.#materialise(parts, folder, signal, sharing));
   }
 
+  async lendInputs(
+    parts: readonly TreePart[],
+    folder: string,
+    signal: AbortSignal,
+    terms: LoanTerms,
+  ): Promise<boolean> {
+    const { sharing } = terms;
+    const source = this.#sourceFor(sharing, sharing === 'shared' ? { isKept: true } : {});
+    return await withStorageErrors('writing the inputs of a job', async () => {
+      if (await this.#loans.lend(parts, folder, { source, terms, signal })) return true;
+      await this.#materialise(parts, folder, signal, sharing);
+      return false;
+    });
+  }
+
+  async takeBackInputs(loan: string, places: readonly string[]): Promise<void> {
+    await withStorageErrors('keeping the inputs of a job', () => this.#loans.takeBack(loan, places));
+  }
+
+  async detachFolders(loan: string, overlay: OverlayFolders, paths: readonly string[]): Promise<void> {
+    await withStorageErrors('completing the caches of a job', async () => {
+      for (const path of paths) {
+        // An earlier path may have changed the layers.
+        const layers = await OverlayLayers.open(overlay);
+        await layers.detach(path, () => this.#loans.forget(loan));
+      }
+    });
+  }
+
   async keep(places: OutputPlaces): Promise<Outputs | null> {
     return await withStorageErrors('storing the outputs of a job', () => this.#keep(places));
   }
@@ -60,6 +118,10 @@ export class DiskJobTrees implements JobTrees {
     const deadline = performance.now() + MEASURE_MS;
     const sizes = await Promise.all(removable.map((folder) => diskUsage(folder, deadline)));
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
+    await this.#kept.giveWay(() => {
+      const { free, total } = this.#files.room();
+      return !isFreeBelow({ free: free + bytes, total }, AMPLE);
+    });
     await this.#files.giveWay(bytes);
     await this.#blobs.checkDisk(bytes);
     return bytes;
@@ -71,21 +133,9 @@ export class DiskJobTrees implements JobTrees {
     signal: AbortSignal,
     sharing: InputSharing,
   ): Promise<void> {
-    const source: TreeSource = {
-      read: (name) => this.#blobs.readFolder(name),
-      prefetch: async (folders) => await this.#blobs.prefetchFolders?.(folders),
-      expectRoom: (most, files) => this.#files.expectRoom(most, files, sharing),
-      placeKnown: (file) => this.#files.placeKnown(file, chooseSharing(file, sharing)),
-      placeSmall: async (files, stopped) => {
-        for (const [how, some] of Map.groupBy(files, (file) => chooseSharing(file, sharing))) {
-          await this.#files.placeSmall(some, how, stopped);
-        }
-      },
-      placeLarge: (file, stopped) => this.#files.placeLarge(file, sharing, stopped),
-    };
     mkdirSync(folder, 0o755);
     try {
-      await materialise(parts, folder, source, signal);
+      await materialise(parts, folder, this.#sourceFor(sharing), signal);
     } catch (error) {
       await this.#files.settled();
       // Retried because a file that was being written may have appeared in the meantime.
@@ -94,17 +144,38 @@ export class DiskJobTrees implements JobTrees {
     }
   }
 
+  /** @param marks are added to each file */
+  #sourceFor(sharing: InputSharing, marks: Pick<InputFile, 'isKept'> = {}): TreeSource {
+    const mark = <File extends InputFile>(file: File): File => ({ ...file, ...marks });
+    const sharingOf = (file: InputFile): InputSharing => chooseSharing(mark(file), sharing);
+    return {
+      read: (name) => this.#blobs.readFolder(name),
+      prefetch: async (folders) => await this.#blobs.prefetchFolders?.(folders),
+      expectRoom: async (most, files) => {
+        await this.#kept.giveWay(() => this.#files.hasRoom(most, sharing));
+        await this.#files.expectRoom(most, files, sharing);
+      },
+      placeKnown: (file) => this.#files.placeKnown(mark(file), sharingOf(file)),
+      placeSmall: async (files, stopped) => {
+        for (const [how, some] of Map.groupBy(files, sharingOf))
+          await this.#files.placeSmall(some.map(mark), how, stopped);
+      },
+      placeLarge: (file, stopped) => this.#files.placeLarge(mark(file), sharingOf(file), stopped),
+    };
+  }
+
   async #keep(places: OutputPlaces): Promise<Outputs | null> {
+    const { work, inputs } = places;
     const owner = otherOwnerOf(places);
-    const look = owner === null ? null : new UserOutputs(places);
-    const tree =
-      look === null
-        ? await treeOf(findOutputs(places), { ...places, owner })
-        : await treeOf(findOutputs(places, look), {
-            ...places,
-            owner,
-            expectAt: (file, path) => look.expectAt(file, path),
-          });
+    const ofUser = owner === null ? null : new UserOutputs(places);
+    const written = ofUser ?? PLAIN_INSPECTOR;
+    const inspector = inputs === undefined ? written : await OverlayLayers.open({ work, inputs }, written);
+    // The job could not change or replace these files, and the next job gets them.
+    const isInput = (source: string): boolean => inputs !== undefined && relativeTo(inputs, source) !== null;
+    const expectAt = (file: number, source: string): void => {
+      if (!isInput(source)) ofUser?.expectAt(file, source);
+    };
+    const tree = await treeOf(findOutputs(places, inspector), { ...places, owner, expectAt });
     if (tree.entries.length === 0) return null;
     this.#expectWithinLimit(tree);
     const { keepUntil, project, acknowledge, stored } = places;
@@ -114,7 +185,7 @@ export class DiskJobTrees implements JobTrees {
       acknowledge,
       stored,
       owner: places.owner,
-      user: owner === null ? 'own' : 'ofAnother',
+      mayLink: (source) => owner === null && !isInput(source),
     });
     return { rootDigest: formatName(tree.root), entries: tree.entries.length, bytes: tree.bytes };
   }

@@ -9,20 +9,23 @@ import { expectWithin, measureTree, type TreeEntry, TreeFolders, walkTree } from
 import type { TreePart } from '../api/job-trees.ts';
 import { BlobBatch, inBatches } from '../bytes/blob-batch.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
-import type { FileKind, InputFile } from './file-kinds.ts';
+import { type InputFile, kindOf } from './file-kinds.ts';
 import type { PlacedFile } from './input-files.ts';
 
-/** The source of a tree's folders and files. The errors of all methods end the whole operation. */
-export interface TreeSource {
+export interface FolderSource {
   /** The verified bytes of a folder. */
   read(name: BlobName): Promise<Uint8Array>;
   /** Announces a batch of small folders that are read next. */
   prefetch(folders: readonly Digest[]): Promise<void>;
+}
+
+/** The source of a tree's folders and files. The errors of all methods end the whole operation. */
+export interface TreeSource extends FolderSource {
   /**
    * @param most the total size of the files, in which equal ones count several times
    * @throws Fault `diskFull` if they do not fit on the disk
    */
-  expectRoom(most: number, files: AsyncIterable<InputFile>): Promise<void>;
+  expectRoom(most: number, files: AsyncIterable<InputFile> | Iterable<InputFile>): Promise<void>;
   /** These three are as in `InputFiles`. */
   placeKnown(file: PlacedFile): boolean;
   placeSmall(files: readonly PlacedFile[], signal: AbortSignal): Promise<void>;
@@ -33,7 +36,7 @@ export interface TreeSource {
 const LARGE_AT_ONCE = 16;
 /** While one batch of small files is written, the next ones are on their way. */
 const BATCHES_AT_ONCE = 8;
-const DECODED_FOLDERS = 100_000;
+export const DECODED_FOLDERS = 100_000;
 
 /**
  * Creates trees in an empty folder. Symbolic links are created last, so that nothing is written through one.
@@ -47,7 +50,7 @@ export async function materialise(
   signal: AbortSignal,
 ): Promise<void> {
   const folders = new TreeFolders((name) => source.read(name), DECODED_FOLDERS);
-  await readLevels(parts, folders, source, signal);
+  await readLevels(parts, { decoded: folders, source }, signal);
   let [entries, bytes] = [0, 0];
   for (const { root } of parts) {
     const size = await measureTree(root, folders);
@@ -56,7 +59,7 @@ export async function materialise(
   }
   await source.expectRoom(bytes, listFiles(parts, folders));
   try {
-    await createEntries(parts, { folder, folders, source }, signal);
+    await createEntries(entriesOf(parts, folder, folders), source, signal);
   } catch (error) {
     const { code, path = folder, dest = path } = error as NodeJS.ErrnoException & { readonly dest?: string };
     const isTaken = (code === 'EEXIST' || code === 'ENOTDIR') && dest.startsWith(join(folder, '/'));
@@ -64,24 +67,30 @@ export async function materialise(
   }
 }
 
+interface LevelReading {
+  readonly decoded: TreeFolders;
+  readonly source: FolderSource;
+  /** Selects folders that are not read, nor those below them. Default: none. */
+  readonly skips?: (folder: Digest) => boolean;
+}
+
 /**
  * Reading the folders in the order of a walk would take one round trip for each that is on another machine. A benchmark
  * on one machine lacks that latency.
  */
-async function readLevels(
+export async function readLevels(
   parts: readonly TreePart[],
-  folders: TreeFolders,
-  source: TreeSource,
+  { decoded, source, skips }: LevelReading,
   signal: AbortSignal,
 ): Promise<void> {
   const seen = new Set<string>();
   let next: Digest[] = [];
   let entries = 0;
   const visit = async (folder: BlobName): Promise<void> => {
-    const { files, symlinks, directories } = await folders.get(folder);
+    const { files, symlinks, directories } = await decoded.get(folder);
     expectWithin('treeEntries', (entries += files.length + symlinks.length + directories.length));
     for (const { digest } of directories) {
-      if (digest.size > LIMITS.batchedBlobBytes || seen.has(digest.hash)) continue;
+      if (digest.size > LIMITS.batchedBlobBytes || seen.has(digest.hash) || skips?.(digest)) continue;
       seen.add(digest.hash);
       next.push(digest);
     }
@@ -101,9 +110,23 @@ async function readLevels(
   }
 }
 
-async function createEntries(
+/** The entries of the trees with their whole paths, each folder before its contents. */
+async function* entriesOf(
   parts: readonly TreePart[],
-  { folder, folders, source }: { readonly folder: string; readonly folders: TreeFolders; readonly source: TreeSource },
+  folder: string,
+  folders: TreeFolders,
+): AsyncGenerator<TreeEntry, void> {
+  for (const { root, at } of parts) {
+    const top = join(folder, at, '/');
+    if (at !== '') yield { kind: 'directory', path: top.slice(0, -1) };
+    for await (const entry of walkTree(root, folders)) yield { ...entry, path: top + entry.path };
+  }
+}
+
+/** Creates entries with whole paths, symbolic links last. @throws as `materialise` */
+export async function createEntries(
+  entries: AsyncIterable<TreeEntry> | Iterable<TreeEntry>,
+  source: TreeSource,
   aborted: AbortSignal,
 ): Promise<void> {
   using tasks = new TaskWindow({ small: BATCHES_AT_ONCE, large: LARGE_AT_ONCE }, aborted);
@@ -112,25 +135,19 @@ async function createEntries(
   const batch = new BlobBatch<PlacedFile>();
   const links: { readonly target: string; readonly path: string }[] = [];
   let made = 0;
-  for (const { root, at } of parts) {
-    const top = join(folder, at, '/');
+  for await (const entry of entries) {
+    const { path } = entry;
     if ((made += 1) % FILES_PER_TURN === 0) await nextTurn();
     signal.throwIfAborted();
-    if (at !== '') makeFolder(top.slice(0, -1));
-    for await (const entry of walkTree(root, folders)) {
-      const path = top + entry.path;
-      if ((made += 1) % FILES_PER_TURN === 0) await nextTurn();
-      signal.throwIfAborted();
-      if (entry.kind === 'directory') makeFolder(path);
-      if (entry.kind === 'symlink') links.push({ target: entry.target, path });
-      if (entry.kind !== 'file') continue;
-      const file = { digest: entry.digest, kind: kindOf(entry), path };
-      if (source.placeKnown(file)) continue;
-      if (file.digest.size > LIMITS.batchedBlobBytes) await tasks.start('large', () => source.placeLarge(file, signal));
-      else {
-        const full = batch.add(file, file.digest.size);
-        if (full !== null) await placeSmall(full);
-      }
+    if (entry.kind === 'directory') makeFolder(path);
+    if (entry.kind === 'symlink') links.push(entry);
+    if (entry.kind !== 'file') continue;
+    const file = { digest: entry.digest, kind: kindOf(entry), path };
+    if (source.placeKnown(file)) continue;
+    if (file.digest.size > LIMITS.batchedBlobBytes) await tasks.start('large', () => source.placeLarge(file, signal));
+    else {
+      const full = batch.add(file, file.digest.size);
+      if (full !== null) await placeSmall(full);
     }
   }
   if (batch.items.length > 0) await placeSmall(batch.items);
@@ -156,12 +173,6 @@ function makeFolder(path: string): void {
     // Another tree may have created the folder already, or its parent folders may be missing.
     mkdirSync(path, { recursive: true });
   }
-}
-
-function kindOf({ executable, mode }: Extract<TreeEntry, { readonly kind: 'file' }>): FileKind {
-  const isPrivate = mode !== null && (mode & 0o004) === 0;
-  if (isPrivate) return executable ? 'privateExecutable' : 'private';
-  return executable ? 'executable' : 'plain';
 }
 
 /**

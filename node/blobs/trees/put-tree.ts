@@ -15,8 +15,8 @@ import { pathOf } from './user-outputs.ts';
 const AT_ONCE = 4;
 
 export interface PutTreeOptions extends KeepOptions {
-  /** Whose files they are. */
-  readonly user: 'own' | 'ofAnother';
+  /** Whether the store may take the file at this path as it is, by a hard link, instead of copying it. */
+  readonly mayLink: (source: string) => boolean;
   /** A tree whose blobs need not be stored again. */
   readonly stored: BlobName | undefined;
 }
@@ -30,7 +30,7 @@ interface EncodedFolder {
 export async function putTree(
   blobs: TreeBlobs,
   { root, files, directories }: FolderTree,
-  { user, stored, ...options }: PutTreeOptions,
+  { mayLink, stored, ...options }: PutTreeOptions,
 ): Promise<void> {
   const known = stored === undefined ? new Set() : await hashesIn(blobs, stored);
   const isNew = ({ digest }: { readonly digest: Digest }): boolean => !known.has(digest.hash);
@@ -53,7 +53,7 @@ export async function putTree(
     digest.size <= BLOB_LIMITS.shortBytes ? 'small' : 'large',
   );
   const putLarge = ({ digest, source }: FolderFile): Promise<unknown> =>
-    user === 'own' ? blobs.putFile(digest, source, options) : putOpen(blobs, digest, source, options);
+    mayLink(source) ? blobs.putFile(digest, source, options) : putOpen(blobs, digest, source, options);
   const batches = [...inBatches([...small, ...directories.values().filter(isNew)], ({ digest }) => digest.size)];
   const last = batches.pop();
   large.sort((a, b) => b.digest.size - a.digest.size);
@@ -64,7 +64,7 @@ export async function putTree(
 }
 
 /**
- * Another user may replace or change the file meanwhile. By the path of an open file it is copied and not linked, and
+ * By the path of an open file it is copied and not linked. Another user may replace or change the file meanwhile, and
  * the digest shows whether the copy is what was read before.
  */
 async function putOpen(blobs: TreeBlobs, digest: Digest, source: string, options: KeepOptions): Promise<void> {

@@ -1,22 +1,20 @@
-import { closeSync, constants, openSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
+import { closeSync, constants, openSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { invalid } from '../../../src/content/cas/directory.ts';
 import { assert } from '../../../src/base/errors.ts';
 import { foldersOf } from './find-outputs.ts';
 import type { OutputPlaces } from '../api/job-trees.ts';
+import { type Inspector, listFolder } from './inspector.ts';
 import { describeAt, type ScannedEntry } from './scan-folder.ts';
 
 const OPEN_FOLDER = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
-/** Yield to the event loop after this many entries. */
-const ENTRIES_PER_TURN = 256;
 
 /**
  * Looks at the outputs of a job that ran as another user than this process. Processes of that user may still replace a
  * folder by a link to one that only this process can read, so each folder and file is opened first, and then it is
  * checked where that one is. Only for Linux, as such jobs are.
  */
-export class UserOutputs {
+export class UserOutputs implements Inspector {
   /** Where the folders of the job are, and the same without symbolic links. */
   readonly #roots: readonly { readonly path: string; readonly real: string }[];
 
@@ -26,13 +24,9 @@ export class UserOutputs {
     this.#roots = foldersOf(places).map((path) => ({ path, real: join(realpathSync(dirname(path)), basename(path)) }));
   }
 
-  /** As `scanFolder`. @throws Rejection `invalidTree` for a folder that was replaced; a system error */
-  async *scan(root: string): AsyncGenerator<ScannedEntry, void> {
-    let looked = 0;
-    for (const entry of this.#scan(root, '')) {
-      yield entry;
-      if ((looked += 1) % ENTRIES_PER_TURN === 0) await nextTurn();
-    }
+  /** @throws Rejection `invalidTree` for a folder that was replaced; a system error */
+  list(source: string, path: string): readonly ScannedEntry[] {
+    return this.#within(source, (folder) => listFolder(source, path, folder));
   }
 
   /** As `describeAt`. @throws Rejection `invalidTree` if a folder above it was replaced; a system error */
@@ -47,19 +41,6 @@ export class UserOutputs {
     const inside = path.slice(root.path.length);
     if (readlinkSync(pathOf(file)) === root.real + inside) return;
     throw invalid(`${inside.slice(1)} was replaced while it was read`);
-  }
-
-  *#scan(root: string, path: string): Generator<ScannedEntry, void> {
-    const at = join(root, path);
-    const entries = this.#within(at, (folder) =>
-      readdirSync(folder)
-        .sort((a, b) => (a < b ? -1 : 1))
-        .map((name) => describeAt(join(at, name), join(path, name), join(folder, name))),
-    );
-    for (const entry of entries) {
-      yield entry;
-      if (entry.kind === 'directory') yield* this.#scan(root, entry.path);
-    }
   }
 
   /** @param look gets a path that leads to the folder even if another one is in its place by now */

@@ -55,7 +55,7 @@ export function isolationFinding(isolation: 'sandbox' | 'image', facts: JobFacts
   if (
     running === null ? !facts.failedAtStart.includes(isolation) : running.labels[isolationLabel(isolation)] === OFFERED
   ) {
-    return ok(isolation, `${JOB[isolation]} ran`);
+    return workingFinding(isolation, facts);
   }
   return report(
     isolation,
@@ -64,6 +64,16 @@ export function isolationFinding(isolation: 'sandbox' | 'image', facts: JobFacts
       'if the cause is gone, restart the node with its runner process, which ends its jobs',
       asRoot(`systemctl kill ${facts.start === 'quorate up' ? 'quorate' : 'quorate-worker'}`),
     ),
+  );
+}
+
+function workingFinding(isolation: 'sandbox' | 'image', { tried, start }: JobFacts): Finding {
+  const overlay = tried.overlays?.[isolation];
+  if (typeof overlay !== 'string') return ok(isolation, `${JOB[isolation]} ran`);
+  return warning(
+    isolation,
+    `${JOB[isolation]} ran, but large inputs are written anew for each job, because they cannot be mounted as an overlay: ${overlay}`,
+    moveData('a data folder on a local file system such as ext4 or XFS, with Linux 5.11 or newer', start),
   );
 }
 

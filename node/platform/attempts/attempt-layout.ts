@@ -48,7 +48,14 @@ export interface AttemptLayout {
   readonly meta: string;
   /** What a container needs besides the folders above; see `isolation/container.ts`. */
   readonly container: string;
+  /** Exists if the job sees its work folder as an overlay. `work` then has only what the job has created or changed. */
+  readonly overlay: string;
+  /** The lower layer of that overlay. It is inside `overlay`, until the node takes it back. */
+  readonly keptInputs: string;
 }
+
+/** Where a job in a sandbox or an image sees its folders. Tools write these paths into their results. */
+export const ISOLATED_PATHS = { work: '/quorate/work', outputs: '/quorate/outputs' } as const;
 
 export function runnerLayout(root: string): RunnerLayout {
   return {
@@ -83,6 +90,8 @@ export function attemptLayout(attempts: string, key: AttemptKey): AttemptLayout 
     forgotten: `${root}/forgotten`,
     meta: `${root}/meta`,
     container: `${root}/container`,
+    overlay: `${root}/overlay`,
+    keptInputs: `${root}/overlay/inputs`,
   };
 }
 

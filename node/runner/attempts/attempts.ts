@@ -199,6 +199,7 @@ export class Attempts {
     const isWanted = (spec.outputs ?? []).length > 0 || spec.caches !== undefined;
     const isDiscarded = process.cause?.outcome === 'failed' || process.cause?.outcome === 'lost';
     if ((isWanted && !isDiscarded) || !disk.isLow) return;
+    store.removeOverlay(layout);
     store.emptyFolders([layout.work, layout.tmp, ...(isDiscarded ? [layout.outputs] : [])]);
   }
 

@@ -60,7 +60,8 @@ export function recover(
 function settle({ remover }: RecoverDependencies, layout: AttemptLayout, name: string): KeptAttempt {
   if (!existsSync(layout.forgotten)) {
     markForgotten(layout);
-    for (const path of [layout.work, layout.outputs, layout.tmp, layout.container]) remover.remove(path);
+    for (const path of [layout.work, layout.outputs, layout.tmp, layout.container, layout.overlay])
+      remover.remove(path);
     for (const path of [layout.stdin, layout.meta]) rmSync(path, { force: true });
   }
   return { name, endedAt: statSync(layout.forgotten).mtimeMs, bytes: outputBytes(layout), hasFolder: true };
@@ -88,7 +89,7 @@ export async function removeInterrupted(
     const layout = key === null ? null : attemptLayout(attempts, key);
     return layout === null || readOutcome(layout) !== null
       ? []
-      : [layout.work, layout.outputs, layout.tmp, layout.container];
+      : [layout.work, layout.outputs, layout.tmp, layout.container, layout.overlay];
   });
   for (const path of [...interrupted, removed]) {
     try {

@@ -31,10 +31,15 @@ export function completeFolder(layout: AttemptLayout, folder: FolderContent, wor
  */
 export function prepareFolder(
   layout: AttemptLayout,
-  { spec, inputs }: Pick<Assignment, 'spec' | 'inputs'>,
+  { spec, inputs, keptInputs }: Pick<Assignment, 'spec' | 'inputs' | 'keptInputs'>,
 ): { readonly cwd: string; readonly stdin: string } {
   // Replaces the empty work folder, if there is one.
   if (inputs !== undefined) renameSync(inputs, layout.work);
+  if (keptInputs !== undefined) {
+    // Linux needs an empty folder beside the upper layer.
+    mkdirSync(`${layout.overlay}/work`, { recursive: true, mode: OWN_FOLDER_MODE });
+    renameSync(keptInputs, layout.keptInputs);
+  }
   const cwd = spec.workdir === undefined ? layout.work : createWorkdir(layout.work, spec.workdir);
   if (spec.stdin === undefined) return { cwd, stdin: '/dev/null' };
   writeFileSync(layout.stdin, spec.stdin, { mode: FILE_MODE, flag: 'wx' });

@@ -149,6 +149,7 @@ export class AttemptStore {
     assert(ended !== undefined, 'only attempts with an outcome are released');
     this.#unconfirmed.delete(name);
     this.#unwritten.delete(ended);
+    if (ended.slot === null) this.removeOverlay(ended.layout);
     const hasFolder = ended.slot === null && !this.#reuseFolder(ended);
     // Its age counts from now: a node that was away for long has not archived its log yet.
     // A log that expires early is dated back, also on disk, where the next runner process reads its age.
@@ -168,6 +169,11 @@ export class AttemptStore {
   maintain(): void {
     for (const ended of this.#unwritten) this.#writeOutcome(ended);
     this.#dependencies.retention.removeOld(Date.now());
+  }
+
+  /** Removes the lower layer of an attempt, unless the node has taken it back, and what else the mount has left. */
+  removeOverlay({ overlay }: AttemptLayout): void {
+    if (existsSync(overlay)) this.#dependencies.remover.remove(overlay);
   }
 
   /** Removes the contents of folders that the node may still read. */

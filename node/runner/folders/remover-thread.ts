@@ -2,24 +2,10 @@ import type { Dirent } from 'node:fs';
 import { readdirSync, rmdirSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { parentPort } from 'node:worker_threads';
-import { assert, errorCode } from '../../../src/base/errors.ts';
+import { assert } from '../../../src/base/errors.ts';
+import { retryOnEmfile } from '../system/descriptors.ts';
 import { removeReadOnly } from './remove-read-only.ts';
 import type { Removed } from './remover.ts';
-
-const FILES_TRIES = 100;
-const FILES_PAUSE_MS = 5;
-
-/** While a job starts, this process may open few files for a moment (`descriptors.ts`). */
-function retryOnEmfile<Result>(action: () => Result): Result {
-  for (let tries = 1; ; tries += 1) {
-    try {
-      return action();
-    } catch (error) {
-      if (errorCode(error) !== 'EMFILE' || tries === FILES_TRIES) throw error;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FILES_PAUSE_MS);
-    }
-  }
-}
 
 /** An uncaught error would end the thread, and the queued removals would be lost. */
 function tryRemove(folder: string): readonly Error[] {

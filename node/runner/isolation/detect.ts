@@ -1,11 +1,13 @@
+import { dirname } from 'node:path';
 import type { Logger } from 'pino';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { Launcher } from '../launch/launcher.ts';
 import type { Remover } from '../folders/remover.ts';
 import type { ContainerRoot } from './container/container-root.ts';
 import { detectContainers } from './container/container-support.ts';
-import type { Enclose, Enclosures, TryEnclosure } from '../launch/enclosure.ts';
+import type { Enclose, Enclosures, FoundIsolation, TryEnclosure } from '../launch/enclosure.ts';
 import { openJobNetworks } from './network/open-job-networks.ts';
+import { chooseFolderRenames, type FolderRenames } from './overlay/input-overlay.ts';
 import { plainProcess } from './plain-process.ts';
 import { detectSandboxes } from './sandbox/sandbox-support.ts';
 
@@ -22,6 +24,8 @@ export interface Detection {
   readonly enclosures: Enclosures;
   /** What is missing for others, as far as they were tried. */
   readonly missing: ReadonlyMap<Isolation, string>;
+  /** As in `OfferedIsolations`. */
+  readonly overlays: ReadonlyMap<Isolation, true | string>;
   /** Resolves once everything was tried. */
   readonly complete: Promise<void>;
 }
@@ -37,21 +41,32 @@ export function detectEnclosures(
 ): Detection {
   const enclosures = new Map<Isolation, Enclose>([['process', plainProcess]]);
   const missing = new Map<Isolation, string>();
+  const overlays = new Map<Isolation, true | string>();
 
-  async function find(isolation: Isolation, detect: () => Promise<Enclose | string>): Promise<void> {
+  async function find(isolation: Isolation, detect: () => Promise<FoundIsolation | string>): Promise<void> {
     const found = await detect().catch((error: unknown) => String(error));
     if (typeof found === 'string') {
       missing.set(isolation, found);
       logger.info({ isolation, missing: found }, 'this isolation is not available on this machine');
-    } else enclosures.set(isolation, found);
+      return;
+    }
+    enclosures.set(isolation, found.enclose);
+    overlays.set(isolation, found.overlay);
+    if (found.overlay !== true) logger.info({ isolation, noOverlay: found.overlay }, 'each job gets its own inputs');
   }
 
   const networks = openJobNetworks({ logger, launcher }).catch((error: unknown) => String(error));
+  // Without root this starts a thread, which only a machine with the programs for an isolation needs.
+  let renames: Promise<FolderRenames> | undefined;
+  const openRenames = () => (renames ??= chooseFolderRenames(dirname(folder)));
   const complete = Promise.all([
-    find('sandbox', async () => detectSandboxes({ tryEnclosure, networks: await networks }, { dataDir })),
+    find('sandbox', async () => detectSandboxes({ tryEnclosure, networks: await networks, openRenames }, { dataDir })),
     find('image', async () =>
-      detectContainers({ logger, networks: await networks, remover, root: await root, tryEnclosure }, { folder }),
+      detectContainers(
+        { logger, networks: await networks, remover, root: await root, tryEnclosure, openRenames },
+        { folder },
+      ),
     ),
   ]);
-  return { enclosures, missing, complete: complete.then(() => {}) };
+  return { enclosures, missing, overlays, complete: complete.then(() => {}) };
 }

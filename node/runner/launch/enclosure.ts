@@ -79,7 +79,7 @@ export type Preparation =
 /** Prepares what the launcher starts, so that the job runs in one of the ways of `ISOLATIONS`. */
 export type Enclose = (assignment: Assignment, layout: AttemptLayout, wanted: WantedProcess) => Preparation;
 
-export type TrialJob = Pick<Assignment, 'spec' | 'env' | 'images'> & { readonly isolation: Isolation };
+export type TrialJob = Pick<Assignment, 'spec' | 'env' | 'images' | 'keptInputs'> & { readonly isolation: Isolation };
 
 export type TrialResult =
   | { readonly kind: 'succeeded'; readonly output: string }
@@ -96,6 +96,13 @@ export type TryEnclosure = (
   enclose: Enclose,
   describe: (folder: string) => TrialJob,
 ) => Promise<TrialResult>;
+
+/** An isolation whose trial has succeeded. */
+export interface FoundIsolation {
+  readonly enclose: Enclose;
+  /** As in `OfferedIsolations.overlays`. */
+  readonly overlay: true | string;
+}
 
 /** The ways to run jobs that this machine offers. */
 export type Enclosures = ReadonlyMap<Isolation, Enclose>;

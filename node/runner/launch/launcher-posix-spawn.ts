@@ -145,7 +145,7 @@ function createSpawn(libc: Libc, allocate: (size: number) => Memory): Spawn {
 
   return (request, group) => {
     const env = Object.entries(request.env).map(([name, value]) => `${name}=${value}`);
-    const { executable, cwd, stdin, stdout, stderr, files = [], ownOutput = '' } = request;
+    const { executable, cwd, stdin, stdout, stderr, files = [], ownOutput = '', spawn = libc.spawn } = request;
     reserve(arena, [executable, cwd, stdin, stdout, stderr, ownOutput, ownOutput], files, request.argv, env);
     const { address } = request.signals === 'blocked' ? blocked : attributes;
     let errno = libc.initActions(actions.address);
@@ -154,7 +154,7 @@ function createSpawn(libc: Libc, allocate: (size: number) => Memory): Spawn {
       addActions(libc, arena, actions.address, request) ||
       setGroup(libc, address, group) ||
       withUsualLimit(() =>
-        libc.spawn(
+        spawn(
           arena.string(request.executable),
           actions.address,
           address,

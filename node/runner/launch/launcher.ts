@@ -1,4 +1,5 @@
 import type { Usage } from '../../../src/jobs/job.ts';
+import type { Libc } from '../system/libc.ts';
 
 export interface LaunchRequest {
   /** A path with a slash: absolute, or relative to `cwd`. */
@@ -25,6 +26,8 @@ export interface LaunchRequest {
   readonly ownOutput?: string;
   /** `blocked`: only KILL and STOP reach the process until it unblocks the others. By default all do. */
   readonly signals?: 'blocked';
+  /** Replaces `posix_spawn`, for a process that must inherit something from another thread. */
+  readonly spawn?: Libc['spawn'];
 }
 
 /** What the launcher starts for a further process in an attempt, without its streams. */

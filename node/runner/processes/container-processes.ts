@@ -4,7 +4,7 @@ import type { JobProcesses } from '../launch/job-processes.ts';
 import { signalProcess } from './process-group.ts';
 import { allPidsIfReadable } from './process-identity.ts';
 
-/** The name of an attempt's root file system in the list of mounts. */
+/** The name of an attempt's overlays in the list of mounts. */
 export function mountName(attempt: string): string {
   return `quorate:${attempt}`;
 }

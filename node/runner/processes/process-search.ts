@@ -96,13 +96,14 @@ class SearchedProcesses implements JobProcesses {
     const isReused = this.#hasFirstEnded && readLiveProcess(first) !== null;
     const isOwn = (pid: number, { session }: ProcessStat): boolean =>
       pid === first ? !isReused : (session === first && !isReused) || belongsToFolder(pid, this.#folder);
+    // Another thread may have started the first process, which the children of the main thread do not list then.
+    const started = readProcessStat(first)?.parent === process.pid ? [first] : [];
     const found = new Map<number, ProcessStat>();
     const seen = new Set<number>();
     // This process may have adopted more while it read the others, whose parents have ended since.
     for (let round = 0; round < ROUNDS_MAX; round += 1) {
-      const roots = childrenOf(process.pid).filter(
-        (pid) => !seen.has(pid) && (pid === first || !this.#firsts.has(pid)),
-      );
+      const children = new Set([...started, ...childrenOf(process.pid)]);
+      const roots = [...children].filter((pid) => !seen.has(pid) && (pid === first || !this.#firsts.has(pid)));
       if (roots.length === 0) break;
       for (const pid of roots) {
         seen.add(pid);
@@ -141,7 +142,7 @@ function readLiveProcess(pid: number): ProcessStat | null {
   return stat === null || stat.state === 'Z' ? null : stat;
 }
 
-/** Children belong to the thread that started them. In this process that is the main thread, which also adopts orphans. */
+/** Children belong to the thread that started them. In this process, the main thread adopts the orphans. */
 function listedChildren(pid: number): readonly number[] {
   try {
     const threads = pid === process.pid ? [pid] : readdirSync(`/proc/${pid}/task`);

@@ -1,7 +1,7 @@
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
-import type { Assignment, RunnerEvent } from './ports.ts';
+import type { Assignment, OfferedIsolations, RunnerEvent } from './ports.ts';
 
 /** Increased with every incompatible change of the messages. It is part of each frame. */
 export const PROTOCOL_VERSION = 1;
@@ -36,6 +36,7 @@ export type FromRunner =
       readonly isolations?: readonly Isolation[];
       /** What is missing for the others; those in neither field are still being tried. */
       readonly missing?: Readonly<Partial<Record<Isolation, string>>>;
+      readonly overlays?: NonNullable<OfferedIsolations['overlays']>;
       /** As in `OfferedIsolations`. Absent also before version 0.3. */
       readonly unenforced?: string;
       /** As in `OfferedIsolations`. Absent also before level 4. */

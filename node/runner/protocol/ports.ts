@@ -40,6 +40,11 @@ export interface Assignment {
   readonly limits?: AttemptLimits;
   /** A folder on the runner's disk that becomes the job's work folder; when absent, an empty one is created. */
   readonly inputs?: string;
+  /**
+   * A folder on the same disk that is mounted below `inputs`, so that the job sees its files but cannot change them. Only
+   * for an isolation that `OfferedIsolations.overlays` names.
+   */
+  readonly keptInputs?: string;
   /** A folder with `bin/quorate` and all that this needs, for the PATH of the job. Absent: it gets no such command. */
   readonly commandLine?: string;
   /**
@@ -62,6 +67,8 @@ export interface OfferedIsolations {
   readonly isolations: readonly Isolation[];
   /** What is missing for the others. */
   readonly missing: Readonly<Partial<Record<Isolation, string>>>;
+  /** True for those that can mount `Assignment.keptInputs`, and otherwise why not. Absent before version 0.5. */
+  readonly overlays?: Readonly<Partial<Record<Isolation, true | string>>>;
   /** Which limits of jobs do not hold in any of them, and why. Absent: all hold. */
   readonly unenforced?: string;
   /** `hardwareOf` the devices of the kind `android` that attempts hold. Each change is reported. Absent: none. */

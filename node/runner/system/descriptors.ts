@@ -1,8 +1,11 @@
 import { closeSync, readdirSync, readFileSync } from 'node:fs';
+import { errorCode } from '../../../src/base/errors.ts';
 import { type Libc, type Memory, O_CLOEXEC, RLIMIT_NOFILE } from './libc.ts';
 
 /** The default of Linux, and the most that programs which call `select` can handle. */
 const SOFT_LIMIT = 1024n;
+const FILES_TRIES = 100;
+const FILES_PAUSE_MS = 5;
 
 /**
  * Closes file descriptors that this process inherited, so that jobs do not inherit them in turn. Everything that
@@ -50,4 +53,16 @@ export function createOpenFilesLimit(
       libc.setLimit(RLIMIT_NOFILE, own.address);
     }
   };
+}
+
+/** For other threads, which can open few files while `createOpenFilesLimit` starts a process. */
+export function retryOnEmfile<Result>(action: () => Result): Result {
+  for (let tries = 1; ; tries += 1) {
+    try {
+      return action();
+    } catch (error) {
+      if (errorCode(error) !== 'EMFILE' || tries === FILES_TRIES) throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FILES_PAUSE_MS);
+    }
+  }
 }

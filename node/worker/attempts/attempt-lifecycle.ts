@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import { levelHas } from '../../../src/base/features.ts';
 import type { Incarnation, JobId } from '../../../src/base/ids.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
-import type { Job, LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
+import type { AttemptEnd, Job, LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
 import { cancelGraceMsOf } from '../../../src/jobs/plan.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import { STOPPED_RUNNER } from '../../runner/attempts/job-process.ts';
@@ -19,7 +19,7 @@ export interface LifecycleDependencies
     Pick<Control, 'self' | 'assignments' | 'reports' | 'secrets' | 'logs'>,
     Pick<StarterDependencies, 'images' | 'commandLine'> {
   readonly supervisor: RunnerSupervisor;
-  readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard' | 'withOutputs' | 'canStore'>;
+  readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard' | 'release' | 'withOutputs' | 'canStore'>;
   readonly runner: RunnerStatus;
   readonly logger: Logger;
 }
@@ -43,6 +43,7 @@ export interface RunnerStatus {
 export class AttemptLifecycle {
   readonly plannedEnd: PlannedEnd;
   readonly #dependencies: LifecycleDependencies;
+  readonly #isolationOf: StarterOptions['isolation'];
   readonly #startQueue: StartQueue;
   readonly #starter: Starter;
   readonly #reports: Reports;
@@ -56,6 +57,7 @@ export class AttemptLifecycle {
   constructor(dependencies: LifecycleDependencies, options: Omit<StarterOptions, 'incarnation' | 'failed'>) {
     const { supervisor, runner } = dependencies;
     this.#dependencies = dependencies;
+    this.#isolationOf = options.isolation;
     this.#startQueue = new StartQueue({
       ...dependencies,
       begin: (job) => this.#start(job),
@@ -102,7 +104,7 @@ export class AttemptLifecycle {
 
   /** 4. It has ended. Its capacity is free at once, and its end is proposed once its outputs and its log are stored. */
   async ended(reported: EndedEvent): Promise<void> {
-    const { assignments, files, logs } = this.#dependencies;
+    const { assignments, logs } = this.#dependencies;
     const event = this.#isStopping ? addStopCause(reported) : reported;
     const name = attemptName(event);
     if (this.#storing.has(name)) return;
@@ -114,8 +116,7 @@ export class AttemptLifecycle {
     // A registration need not wait for the outputs, because it lists the jobs in `#storing`.
     this.#unreported.delete(name);
     const job = assignments.job(event.job);
-    const end =
-      job !== undefined && mayHaveOutputs(event, job) ? await files.withOutputs(event, job, event.end) : event.end;
+    const end = job !== undefined && mayHaveOutputs(event, job) ? await this.#withOutputs(event, job) : event.end;
     if (delivery !== undefined) await delivery;
     this.#storing.delete(name);
     // A new runner process may have listed it again meanwhile.
@@ -125,10 +126,19 @@ export class AttemptLifecycle {
     this.#starter.ended(event);
   }
 
+  #withOutputs(event: EndedEvent, job: UnfinishedJob): Promise<AttemptEnd> {
+    const isolation = this.#isolationOf(job.spec) === 'process' ? 'plain' : 'isolated';
+    return this.#dependencies.files.withOutputs(event, job, event.end, isolation);
+  }
+
   /** 5. The cluster has committed or refused its end, so the runner process may drop the outcome. */
   #committed({ job, attempt, startedAt, end }: EndedEvent, keepMs?: number): void {
-    const { supervisor, logs } = this.#dependencies;
-    supervisor.forget({ job, attempt }, keepMs);
+    const { supervisor, files, logs } = this.#dependencies;
+    const forget = (): void => supervisor.forget({ job, attempt }, keepMs);
+    // The runner process would remove the kept inputs with the other files of the attempt.
+    const released = files.release({ job, attempt });
+    if (released === null) forget();
+    else void released.then(forget);
     if (startedAt !== null && end.silent !== true) logs.ended({ job, attempt });
   }
 

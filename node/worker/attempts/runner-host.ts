@@ -101,7 +101,11 @@ export class RunnerHost {
     };
     const isolation = (spec: JobSpec) => this.#chooseIsolation(spec);
     const androidDevices = () => options.adbServer && (this.#session?.abilities.android?.devices ?? []);
-    this.#attempts = new AttemptLifecycle({ ...dependencies, runner }, { ...options, isolation, androidDevices });
+    const hasOverlay = (chosen: Isolation) => this.#session?.abilities.overlays?.[chosen] === true;
+    this.#attempts = new AttemptLifecycle(
+      { ...dependencies, runner },
+      { ...options, isolation, hasOverlay, androidDevices },
+    );
     this.#renewal = new LeaseRenewal(dependencies, {
       leaseMs: options.leaseMs,
       renewed: (forMs) => this.#grantLease(forMs),

@@ -1,15 +1,17 @@
+import { levelHas } from '../../../src/base/features.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import type { InputSharing } from '../../blobs/api/job-trees.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import { findJobAccount } from '../../runner/isolation/users/job-account.ts';
+import { findJobAccount, findSandboxAccount } from '../../runner/isolation/users/job-account.ts';
 import { failed, machineUnable } from '../../runner/launch/launch-failure.ts';
-import type { Assignment, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
+import type { Assignment, ContainerImage, RunnerEvent, RunnerSupervisor } from '../../runner/protocol/ports.ts';
 import { type Assignments, attemptOf, revealSecrets, type Secrets } from '../control/control.ts';
 import type { JobCommandLine } from '../files/job-command-line.ts';
 import type { JobFiles, Prepared } from '../files/job-files.ts';
+import type { OverlayPlan } from '../files/kept-inputs.ts';
 import type { JobImages, PreparedImages } from '../images/images.ts';
 import type { Obstacle } from '../machine/isolation-here.ts';
 import { createAssignment, type MachineSettings, needsNoFiles } from './assignment.ts';
@@ -18,7 +20,7 @@ export interface StarterDependencies {
   readonly assignments: Pick<Assignments, 'job' | 'memoryRule' | 'level'>;
   readonly supervisor: Pick<RunnerSupervisor, 'start'>;
   readonly secrets: Secrets;
-  readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard'>;
+  readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard' | 'release'>;
   readonly images: Pick<JobImages, 'prepare' | 'stop' | 'ended'>;
   readonly commandLine: Pick<JobCommandLine, 'prepare'>;
 }
@@ -26,13 +28,15 @@ export interface StarterDependencies {
 export interface StarterOptions extends MachineSettings {
   /** How a job runs on this machine, or why it cannot. */
   readonly isolation: (spec: JobSpec) => Isolation | Obstacle;
+  /** Whether the connected runner process can mount kept inputs for this isolation. */
+  readonly hasOverlay: (isolation: Isolation) => boolean;
   /** The incarnation of the connected runner process, or null if there is none or the node is stopping. */
   readonly incarnation: () => Incarnation | null;
   /** Called for an attempt that could not start because inputs, secrets or an image are missing. */
   readonly failed: (event: Extract<RunnerEvent, { kind: 'ended' }>) => void;
 }
 
-type PreparedParts = Pick<Assignment, 'inputs' | 'images' | 'commandLine'>;
+type PreparedParts = Pick<Assignment, 'inputs' | 'keptInputs' | 'images' | 'commandLine'>;
 
 /** The result for an attempt that needs no preparation of this kind. */
 const NOTHING = { kind: 'ready' } as const;
@@ -74,15 +78,14 @@ export class Starter {
   async #prepare(job: LiveJob, isolation: Isolation | Obstacle): Promise<void> {
     const { files, images, commandLine } = this.#dependencies;
     const { spec } = job;
-    const sharing =
-      spec.inputs?.writable === true
-        ? 'writable'
-        : chooseInputSharing(typeof isolation === 'string' ? isolation : 'process', this.#options.jobUser);
+    const chosen = typeof isolation === 'string' ? isolation : 'process';
+    const sharing = spec.inputs?.writable === true ? 'writable' : chooseInputSharing(chosen, this.#options.jobUser);
+    const pulling = spec.image === undefined ? Promise.resolve(NOTHING) : this.#stopIfFailed(job, images.prepare(job));
     const [inputs, pulled, installed] = await Promise.all([
       spec.inputs === undefined && spec.caches === undefined
         ? NOTHING
-        : this.#stopIfFailed(job, files.prepare(job, sharing)),
-      spec.image === undefined ? NOTHING : this.#stopIfFailed(job, images.prepare(job)),
+        : this.#stopIfFailed(job, files.prepare(job, sharing, this.#planOverlay(job, chosen, pulling))),
+      pulling,
       spec.commandLine === true ? commandLine.prepare() : null,
     ]);
     const isWanted = this.#isWanted(job);
@@ -90,14 +93,37 @@ export class Starter {
     if (isWanted && inputs.kind === 'ready' && pulled.kind === 'ready') {
       const prepared: PreparedParts = {
         ...('folder' in inputs && { inputs: inputs.folder }),
+        ...('keptInputs' in inputs && { keptInputs: inputs.keptInputs }),
         ...('images' in pulled && { images: pulled.images }),
         ...(installed !== null && { commandLine: installed }),
       };
       // The files are prepared for this isolation and no other.
       return this.#handOver(job, prepared, isolation);
     }
-    if ('folder' in inputs) await files.discard(inputs.folder);
+    if ('folder' in inputs) await Promise.all([files.discard(inputs.folder), files.release(attemptOf(job))]);
     if (isWanted && failure !== undefined) this.#fail(job, failure.end);
+  }
+
+  /** Null if the inputs of the job cannot be mounted. */
+  #planOverlay(
+    { spec }: LiveJob,
+    isolation: Isolation,
+    pulling: Promise<PreparedImages | typeof NOTHING>,
+  ): OverlayPlan | null {
+    const { jobUser, hasOverlay } = this.#options;
+    if (spec.inputs === undefined || !hasOverlay(isolation)) return null;
+    if (!levelHas(this.#dependencies.assignments.level(), 'inputOverlays')) return null;
+    if (isolation === 'image') {
+      // The root of a container is the user of this process. Other users would have to be given each file.
+      const isOwnerRight = pulling.then((pulled) => 'images' in pulled && runsAsRoot(spec, pulled.images.job));
+      return { owner: null, isOwnerRight };
+    }
+    try {
+      return { owner: findSandboxAccount(jobUser), isOwnerRight: Promise.resolve(true) };
+    } catch {
+      // The runner process refuses the job with the reason.
+      return null;
+    }
   }
 
   #handOver(job: LiveJob, prepared: PreparedParts, isolation: Isolation | Obstacle): void {
@@ -193,6 +219,11 @@ export function isToStop({ cancel, preempt }: LiveJob): boolean {
 export function chooseInputSharing(isolation: Isolation, jobUser: string | null): InputSharing {
   if (isolation === 'process') return 'shared';
   return isolation === 'sandbox' && process.getuid?.() === 0 && !isRoot(jobUser) ? 'shared' : 'own';
+}
+
+function runsAsRoot({ image }: JobSpec, { user: ofImage }: ContainerImage): boolean {
+  const user = (typeof image === 'object' ? image.user : undefined) ?? ofImage;
+  return /^(root|0)?(:(root|0)?)?$/.test(user);
 }
 
 function isRoot(user: string | null): boolean {

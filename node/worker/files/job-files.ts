@@ -21,6 +21,7 @@ import {
 import { inputParts, type JobWithOutputs } from './input-parts.ts';
 import type { InputWaits } from './input-waits.ts';
 import type { JobCaches } from './job-caches.ts';
+import { KeptInputs, type OverlayPlan } from './kept-inputs.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import {
@@ -47,7 +48,7 @@ export interface JobFilesDependencies {
 
 /** The result of preparing inputs. `stopped`: the attempt no longer needs them. */
 export type Prepared =
-  | { readonly kind: 'ready'; readonly folder: string }
+  | { readonly kind: 'ready'; readonly folder: string; readonly keptInputs?: string }
   | { readonly kind: 'failed'; readonly end: AttemptEnd }
   | { readonly kind: 'stopped' };
 
@@ -68,6 +69,7 @@ export class JobFiles {
   readonly #dependencies: JobFilesDependencies;
   readonly #staging: string;
   readonly #attempts: string;
+  readonly #kept: KeptInputs;
   /** Attempts that prepare their inputs, or wait for members to store their outputs. */
   readonly #working = new Map<string, AbortController>();
   #isDiskFailing = false;
@@ -77,6 +79,7 @@ export class JobFiles {
     this.#dependencies = dependencies;
     this.#staging = folders.staging;
     this.#attempts = folders.attempts;
+    this.#kept = new KeptInputs(dependencies, folders);
   }
 
   /** Removes inputs that an earlier process prepared and did not pass to the runner. @throws a system error */
@@ -87,8 +90,11 @@ export class JobFiles {
     return new JobFiles(dependencies, { staging, attempts: runnerLayout(runnerRoot(dataDir)).attempts });
   }
 
-  /** Creates a folder with the inputs and caches of a job, which the runner then moves. Never rejects. */
-  async prepare(job: LiveJob, sharing: InputSharing = 'shared'): Promise<Prepared> {
+  /**
+   * Creates a folder with the inputs and caches of a job, which the runner then moves. Never rejects.
+   * @param overlay lets large inputs be in a folder of their own, which `release` takes back
+   */
+  async prepare(job: LiveJob, sharing: InputSharing = 'shared', overlay: OverlayPlan | null = null): Promise<Prepared> {
     const key = attemptOf(job);
     const name = attemptName(key);
     const folder = join(this.#staging, name);
@@ -98,14 +104,17 @@ export class JobFiles {
       const parts = await inputParts(job.spec, this.#dependencies.findJob);
       const { signal } = stopped;
       const { trees } = this.#dependencies;
-      await retry(() => trees.materialise(parts, folder, signal, sharing), {
-        delayMs: this.#inputDelays(job, signal),
-        signal,
-      });
+      const create = (): Promise<void> =>
+        overlay === null
+          ? trees.materialise(parts, folder, signal, sharing)
+          : this.#kept.borrow(key, parts, { work: folder, sharing, owner: overlay.owner }, signal);
+      await retry(create, { delayMs: this.#inputDelays(job, signal), signal });
+      const keptInputs = overlay === null ? null : await this.#kept.separate(key, job.spec, folder, overlay);
       await this.#dependencies.caches.restore(job, folder, signal);
       signal.throwIfAborted();
-      return { kind: 'ready', folder };
+      return { kind: 'ready', folder, ...(keptInputs !== null && { keptInputs }) };
     } catch (error) {
+      await this.release(key);
       if (stopped.signal.aborted) {
         await this.discard(folder);
         return { kind: 'stopped' };
@@ -125,6 +134,11 @@ export class JobFiles {
     this.#working.get(attemptName(attempt))?.abort();
   }
 
+  /** As `KeptInputs.giveBack`. */
+  release(attempt: AttemptKey): Promise<void> | null {
+    return this.#kept.giveBack(attempt);
+  }
+
   /** Removes prepared inputs that are no longer needed. */
   async discard(folder: string): Promise<void> {
     await this.#dependencies.removeFolder(folder).catch((err: unknown) => {
@@ -140,8 +154,9 @@ export class JobFiles {
     { job, attempt }: AttemptKey,
     { spec, plan, shared, cancel = null }: Pick<Job, 'spec' | 'plan' | 'shared'> & Partial<Pick<LiveJob, 'cancel'>>,
     end: AttemptEnd,
+    isolation: 'isolated' | 'plain' = 'plain',
   ): Promise<AttemptEnd> {
-    const { work, outputs, tmp } = attemptLayout(this.#attempts, { job, attempt });
+    const { work, outputs, tmp, overlay } = attemptLayout(this.#attempts, { job, attempt });
     const patterns = spec.outputs ?? [];
     const keepUntil = Date.now() + plan.retentionMs;
     // A shared job is run again when its outputs are gone, so they need not be durable.
@@ -157,6 +172,8 @@ export class JobFiles {
         project: plan.project,
         acknowledge,
         owner: { job, kind: 'outputs' },
+        ...this.#kept.layersOf({ job, attempt }),
+        ...(isolation === 'isolated' && { isIsolated: true }),
         ...namedAs(spec),
       };
       // A user who cancels a job waits for its end, not for its outputs.
@@ -166,11 +183,26 @@ export class JobFiles {
     } catch (error) {
       this.#dependencies.logger.warn({ err: error, job, attempt }, 'the outputs of a job could not be kept');
       const runner = !levelHas(this.#dependencies.level(), 'pausedRunners') ? 'staysActive' : 'mayBePaused';
-      return await this.#withCause(endWithoutOutputs(error, end, runner), [work, outputs, tmp]);
+      return await this.#withCause(endWithoutOutputs(error, end, runner), [work, outputs, tmp, overlay]);
     }
     const whole = kept === null ? end : { ...end, outputs: kept };
-    const problem = await this.#dependencies.caches.store({ id: job, spec, plan }, work, end.outcome);
+    const problem = await this.#storeCaches({ job, attempt }, { spec, plan }, end);
     return problem === null ? whole : { ...whole, reason: end.reason === null ? problem : `${end.reason}; ${problem}` };
+  }
+
+  /** @returns a warning for the user, or null */
+  async #storeCaches(
+    attempt: AttemptKey,
+    { spec, plan }: Pick<Job, 'spec' | 'plan'>,
+    { outcome }: AttemptEnd,
+  ): Promise<string | null> {
+    try {
+      await this.#kept.completeCaches(attempt, spec);
+    } catch (error) {
+      return `its caches were not stored: ${errorMessage(error)}`;
+    }
+    const { work } = attemptLayout(this.#attempts, attempt);
+    return await this.#dependencies.caches.store({ id: attempt.job, spec, plan }, work, outcome);
   }
 
   /** Waits while too few members are reachable. @throws the error of the last try */

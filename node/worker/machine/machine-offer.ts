@@ -95,6 +95,7 @@ export class MachineOffer {
       level,
       isolations: isolationsHere(allowed, isolations),
       missing,
+      ...(offered.overlays && { overlays: offered.overlays }),
       ...this.#offerAndroid(offered, exposure),
       ...this.#offerPrivileged(missing.image ?? offered.unenforced, level),
     };

@@ -137,8 +137,15 @@ export function openLink(path: string, { timeoutMs }: { readonly timeoutMs: numb
 export function offeredBy({
   isolations = ['process'],
   missing = {},
+  overlays,
   unenforced,
   heldAndroid,
 }: Welcome): OfferedIsolations {
-  return { isolations, missing, ...(unenforced !== undefined && { unenforced }), ...(heldAndroid && { heldAndroid }) };
+  return {
+    isolations,
+    missing,
+    ...(overlays && { overlays }),
+    ...(unenforced !== undefined && { unenforced }),
+    ...(heldAndroid && { heldAndroid }),
+  };
 }

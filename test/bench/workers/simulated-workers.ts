@@ -53,6 +53,7 @@ function hostOf(worker: ConnectedWorker, self: NodeId, { name, cpu, jobMs }: Fle
       logs: { ended() {} },
       supervisor: new SimulatedRunner(jobMs),
       files: {
+        release: () => null,
         prepare: notSimulated,
         discard: notSimulated,
         withOutputs: notSimulated,

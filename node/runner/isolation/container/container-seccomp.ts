@@ -63,9 +63,8 @@ const REFUSED_IN_SANDBOXES: readonly SeccompRule[] = [
 /** Compiles the profile once. Otherwise crun needs half of its time for it at each start of a container. */
 export async function prepareSeccomp(
   { logger }: { readonly logger: Logger },
-  { capabilities, runtime }: { readonly capabilities: readonly string[]; readonly runtime: ContainerRuntime['kind'] },
+  { profile, runtime }: { readonly profile: SeccompProfile; readonly runtime: ContainerRuntime['kind'] },
 ): Promise<ContainerSeccomp> {
-  const profile = readSeccompProfile(capabilities);
   if (runtime !== 'crun') return { profile, filter: null };
   try {
     const filter = await compileSeccomp(profile, await createMakeMemoryFile());

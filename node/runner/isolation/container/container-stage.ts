@@ -16,6 +16,8 @@ export interface StagedContainers {
   readonly cwd: string;
   /** Shown in the list of mounts. */
   readonly mountName: string;
+  /** Whether the work folder of the job becomes an overlay. */
+  readonly hasOverlay: boolean;
 }
 
 /** Where the containers of an attempt start: their images are mounted there, and their bundles are in `MEMORY`. */

@@ -1,26 +1,29 @@
-import { existsSync, mkdirSync, statfsSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import type { Logger } from 'pino';
+import { loadExtendedAttributes } from '../../../platform/fs/extended-attributes.ts';
 import type { Remover } from '../../folders/remover.ts';
-import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
-import { tryPromises } from '../../launch/isolation-promises.ts';
+import type { FoundIsolation, TryEnclosure } from '../../launch/enclosure.ts';
+import { tryIsolation } from '../../launch/isolation-promises.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { ContainerImages } from '../../protocol/ports.ts';
-import { createAllocator, createArena, loadLibrary } from '../../system/libc.ts';
 import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
+import { type FolderRenames, isOnOverlay } from '../overlay/input-overlay.ts';
+import { notifyOfRenames } from '../overlay/rename-calls.ts';
+import type { SeccompProfile } from './compile-seccomp.ts';
 import { CAPABILITIES, CAPABILITY_BITS } from './container-config.ts';
 import { findEngine, findRuntime } from './container-programs.ts';
 import type { ContainerRoot } from './container-root.ts';
-import { prepareSeccomp } from './container-seccomp.ts';
+import { prepareSeccomp, readSeccompProfile } from './container-seccomp.ts';
 import { createRootStages, type MakeStage } from './container-stage.ts';
 import { type ContainerDependencies, createContainers } from './container.ts';
 import { GpuAllocator } from './gpu-devices.ts';
 import { createMountPrivately, MEMORY } from './mount-namespace.ts';
 import { ownCapabilities } from './privileged-container.ts';
 import { sealProgram } from './sealed-program.ts';
-import { createUserNamespaceStages } from './user-namespace-stage.ts';
+import { createUserNamespaceStages, RENAMES_SOCKET } from './user-namespace-stage.ts';
 
-/** As `statfs` reports it. */
-const OVERLAY_FILE_SYSTEM = 0x794c7630;
+/** The attribute of a folder that hides the same one in lower layers, as a user without root sets it. */
+const OPAQUE_ATTRIBUTE = 'user.overlay.opaque';
 /** The image of a trial is empty, and gets its programs from these folders of the machine. */
 const TRIAL_PROGRAMS = ['/bin', '/lib', '/lib64', '/usr/bin', '/usr/lib', '/usr/lib64'];
 
@@ -32,6 +35,7 @@ export interface ContainerSupportDependencies {
   /** Null if this process is root; a string describes what is missing. */
   readonly root: ContainerRoot | string | null;
   readonly tryEnclosure: TryEnclosure;
+  readonly openRenames: () => Promise<FolderRenames>;
 }
 
 /**
@@ -40,9 +44,9 @@ export interface ContainerSupportDependencies {
  * @returns how, or what is missing
  */
 export async function detectContainers(
-  { logger, networks, remover, root, tryEnclosure }: ContainerSupportDependencies,
+  { logger, networks, remover, root, tryEnclosure, openRenames }: ContainerSupportDependencies,
   { folder }: { readonly folder: string },
-): Promise<Enclose | string> {
+): Promise<FoundIsolation | string> {
   const path = `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}`;
   if (process.platform !== 'linux') return 'they need Linux';
   if (root === null && !ownCapabilities().includes('CAP_SYS_ADMIN'))
@@ -52,15 +56,17 @@ export async function detectContainers(
   if (typeof networks === 'string') return networks;
   const engine = findEngine(path);
   if (engine === null) return 'install podman or docker';
-  if (statfsSync(folder).type === OVERLAY_FILE_SYSTEM) {
+  if (isOnOverlay(folder)) {
     return 'the data folder is itself in the file system of a container; put it on a volume';
   }
   if (folder.startsWith(`${MEMORY}/`)) return `the data folder must not be in ${MEMORY}`;
   if (typeof root === 'string') return root;
-  const seccomp = await prepareSeccomp({ logger }, { capabilities: CAPABILITIES, runtime: runtime.kind });
+  const compile = (profile: SeccompProfile) => prepareSeccomp({ logger }, { profile, runtime: runtime.kind });
+  const seccomp = await compile(readSeccompProfile(CAPABILITIES));
+  const renames = await openRenames();
   const gpus = new GpuAllocator({ logger });
   const program = await sealProgram(runtime.executable);
-  const common = { runtime, program, remover, gpus };
+  const common = { runtime, program, remover, gpus, renames };
   if (root === null) {
     const mountPrivately = await createMountPrivately();
     if (typeof mountPrivately === 'string') return mountPrivately;
@@ -69,14 +75,23 @@ export async function detectContainers(
   }
   // The daemon of docker stores images in folders of root.
   if (engine.kind !== 'podman') return 'install podman';
+  const attributes = await loadExtendedAttributes();
+  const isOpaque = (layer: string): boolean => attributes.get(layer, OPAQUE_ATTRIBUTE) !== null;
+  const trap =
+    renames.kind === 'byTrap'
+      ? { socket: renames.trap.socket, seccomp: await compile(notifyOfRenames(seccomp.profile, RENAMES_SOCKET)) }
+      : null;
   const makeStage = createUserNamespaceStages(
-    { logger, ...root, seccomp, isOpaque: await createIsOpaque() },
+    { logger, ...root, seccomp, trap, isOpaque },
     { ...root, hidden: runtime.hidden },
   );
   return await ifWorking({ ...common, networks: networks.inside(root.within), makeStage }, tryEnclosure);
 }
 
-async function ifWorking(dependencies: ContainerDependencies, tryEnclosure: TryEnclosure): Promise<Enclose | string> {
+async function ifWorking(
+  dependencies: ContainerDependencies,
+  tryEnclosure: TryEnclosure,
+): Promise<FoundIsolation | string> {
   // The whole folder of a trial is removed afterwards.
   const remover = { remove: () => true };
   const programs = TRIAL_PROGRAMS.filter((path) => existsSync(path)).map(
@@ -85,15 +100,10 @@ async function ifWorking(dependencies: ContainerDependencies, tryEnclosure: TryE
   const makeStage: MakeStage = ({ job, ...rest }) =>
     dependencies.makeStage({ ...rest, job: { ...job, shared: [...job.shared, ...programs] } });
   const enclose = createContainers({ ...dependencies, networks: usedOnce(dependencies.networks), remover, makeStage });
-  const problem = await tryPromises(tryEnclosure, {
-    isolation: 'image',
-    enclose,
-    capabilities: CAPABILITY_BITS,
-    images: emptyImage,
-  });
-  return problem === null
-    ? createContainers(dependencies)
-    : `a trial failed, see docs/operations/isolation-setup.md (${problem})`;
+  const trial = { isolation: 'image', enclose, capabilities: CAPABILITY_BITS, images: emptyImage } as const;
+  const tried = await tryIsolation(tryEnclosure, trial, dependencies.renames);
+  if (typeof tried === 'string') return `a trial failed, see docs/operations/isolation-setup.md (${tried})`;
+  return { ...tried, enclose: createContainers(dependencies) };
 }
 
 function emptyImage(folder: string): ContainerImages {
@@ -101,19 +111,4 @@ function emptyImage(folder: string): ContainerImages {
   mkdirSync(layer);
   const job = { id: 'trial', layers: [layer], env: [], entrypoint: [], command: [], user: '', workdir: '', ports: [] };
   return { job, services: [] };
-}
-
-/** The attribute of a folder that hides the same one in lower layers, as a user without root sets it. */
-const OPAQUE_ATTRIBUTE = 'user.overlay.opaque';
-
-/** @throws Error where the call is not available */
-async function createIsOpaque(): Promise<(folder: string) => boolean> {
-  const library = await loadLibrary();
-  const read = library.getFunction('getxattr', { return: 'i64', arguments: ['pointer', 'pointer', 'pointer', 'u64'] });
-  const arena = createArena(await createAllocator());
-  return (folder) => {
-    arena.reset(2, folder.length + OPAQUE_ATTRIBUTE.length);
-    // With no space for the value, it returns the size of that.
-    return Number(read(arena.string(folder), arena.string(OPAQUE_ATTRIBUTE), 0n, 0n)) > 0;
-  };
 }

@@ -9,6 +9,7 @@ import {
   attemptName,
   type AttemptLayout,
   FILE_MODE,
+  ISOLATED_PATHS,
   OWN_FOLDER_MODE,
 } from '../../../platform/attempts/attempt-layout.ts';
 import type { Remover } from '../../folders/remover.ts';
@@ -19,6 +20,7 @@ import { jobInContainer, killContainer, mountName, type StopSignal } from '../..
 import type { Assignment, ContainerImage, ContainerImages } from '../../protocol/ports.ts';
 import { type JobNetwork, type JobNetworks, usedOnce, wantedNetwork, withApi } from '../network/job-networks.ts';
 import { readResolver, resolverInside } from '../network/resolver.ts';
+import { type FolderRenames, mountInputs, withInputOverlay } from '../overlay/input-overlay.ts';
 import { giveInputs } from '../users/job-folders.ts';
 import type { WantedContainer } from './container-bundle.ts';
 import { commandVariables, type ContainerProcess, processConfig, type SharedPath } from './container-config.ts';
@@ -29,9 +31,7 @@ import { type GpuDevice, type GpuAllocator } from './gpu-devices.ts';
 import { MEMORY } from './mount-namespace.ts';
 import type { SealedProgram } from './sealed-program.ts';
 
-/** Where a container finds the folders of its job. */
-const WORK = '/quorate/work';
-const OUTPUTS = '/quorate/outputs';
+const { work: WORK, outputs: OUTPUTS } = ISOLATED_PATHS;
 const COMMAND_LINE = '/quorate/command-line';
 /** Where the images of Docker exchange the certificates of the client. */
 const CERTIFICATES = '/certs/client';
@@ -50,6 +50,7 @@ export interface ContainerDependencies {
   readonly networks: Pick<JobNetworks, 'take'>;
   readonly remover: Pick<Remover, 'remove'>;
   readonly gpus: GpuAllocator;
+  readonly renames: FolderRenames;
 }
 
 interface Wanted {
@@ -87,7 +88,8 @@ export function createContainers(dependencies: ContainerDependencies): Enclose {
     try {
       network = networks.take(wantedNetwork(assignment));
       const all = { assignment: withApi(assignment, network), layout, wanted, images, network, gpus };
-      return { ...prepare(dependencies, all), notes: [...problems, ...ignoredFields(assignment, images)] };
+      const ready = withInputOverlay(prepare(dependencies, all), assignment, layout, dependencies.renames);
+      return { ...ready, notes: [...problems, ...ignoredFields(assignment, images)] };
     } catch (error) {
       if (error instanceof AssertionError) throw error;
       network?.opened();
@@ -125,7 +127,8 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): Extract<Prep
   const call = callAt(FIRST_FILE + files.length - 1);
   const start = startWithServices(services, { folder, runtime: call });
   const give = user.uid === 0 ? [] : giveInputs(layout, assignment, user);
-  const argv = stage.enter(network.enter([...give, ...start], FIRST_FILE), FIRST_FILE + network.files.length);
+  const mount = mountInputs(assignment, layout, dependencies.renames);
+  const argv = stage.enter(network.enter([...mount, ...give, ...start], FIRST_FILE), FIRST_FILE + network.files.length);
   // By this variable the processes of an attempt are found after their runner process has died.
   const env = { PATH: DEFAULT_PATH, QUORATE_OUTPUTS: layout.outputs };
   const names = [JOB, ...services.map(({ container }) => container.name)];
@@ -212,6 +215,7 @@ function makeStage(
     layout,
     cwd: wanted.cwd,
     mountName: mountName(attemptName(assignment)),
+    hasOverlay: assignment.keptInputs !== undefined,
   });
 }
 

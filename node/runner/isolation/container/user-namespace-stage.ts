@@ -12,6 +12,8 @@ import { makeOverlayFolders, MEMORY, MEMORY_OPTIONS } from './mount-namespace.ts
 import type { RunHelper } from '../../launch/run-helper.ts';
 
 const SHELL = '/bin/sh';
+/** A link to the socket of the trap for renames, whose own path may be too long for a socket address. */
+export const RENAMES_SOCKET = `${MEMORY}/renames.sock`;
 /** Where version 2 of control groups is mounted, if version 1 is not used. */
 const UNIFIED_GROUPS = '/sys/fs/cgroup/cgroup.controllers';
 
@@ -20,14 +22,16 @@ const UNIFIED_GROUPS = '/sys/fs/cgroup/cgroup.controllers';
  * versions ignore, the layers may have more than 256 characters. Runtimes must not move the job to another control group.
  *
  * Arguments: the folder of the containers, the name of the mounts, `NAME=USER=LAYERS` for each container, the descriptor
- * with a line for the bundle of each, the user of the job or nothing, its folders, and folders that must be hidden.
+ * with a line for the bundle of each, the user of the job or nothing, its folders, folders that must be hidden, and the
+ * socket of the trap for renames or nothing.
  */
 const SCRIPT = `PATH=${DEFAULT_PATH}
-folder=$1 source=$2 containers=$3 bundles=$4 owner=$5 work=$6 outputs=$7 cwd=$8 hidden=$9
-shift 9
+folder=$1 source=$2 containers=$3 bundles=$4 owner=$5 work=$6 outputs=$7 cwd=$8 hidden=$9 renames=\${10}
+shift 10
 prepare() {
   mount -t tmpfs -o ${MEMORY_OPTIONS} none ${MEMORY} || return
   [ ! -e ${UNIFIED_GROUPS} ] || mount -o remount,bind,ro /sys/fs/cgroup || return
+  [ -z "$renames" ] || ln -s "$renames" ${RENAMES_SOCKET} || return
   for path in $hidden; do mount -t tmpfs -o ro none "$path" || return; done
   line=0
   for container in $containers; do
@@ -61,6 +65,8 @@ export interface UserNamespaceStageDependencies {
   readonly isOpaque: (folder: string) => boolean;
   readonly runHelper: RunHelper;
   readonly seccomp: ContainerSeccomp;
+  /** For a job with an overlay: the profile that passes its renames to `RENAMES_SOCKET`, and where that leads. */
+  readonly trap: { readonly seccomp: ContainerSeccomp; readonly socket: string } | null;
 }
 
 export interface UserNamespaceStageOptions {
@@ -77,14 +83,16 @@ export function createUserNamespaceStages(
   dependencies: UserNamespaceStageDependencies,
   { within, ids, hidden }: UserNamespaceStageOptions,
 ): MakeStage {
-  const { makeMemoryFile, isOpaque, seccomp } = dependencies;
+  const { makeMemoryFile, isOpaque } = dependencies;
   return (staged) => {
     const { job, services, layout } = staged;
+    const trap = staged.hasOverlay ? dependencies.trap : null;
     const containers = [job, ...services];
     const bundles = containers.map((container) => {
       const folder = folderIn(layout, container);
       makeOverlayFolders({ folder, layers: container.image.layers });
       const system = { layers: container.image.layers, isOpaque };
+      const { seccomp } = container === job ? (trap ?? dependencies) : dependencies;
       const bundle = makeBundle(container, { folder, system, seccomp, deviceFiles: 'mounted' });
       expectKnown(bundle.process.user, ids);
       return { ...bundle, container };
@@ -95,7 +103,11 @@ export function createUserNamespaceStages(
     const file = makeMemoryFile(bundles.map(({ config }) => `${config}\n`).join(''));
     return {
       process,
-      enter: (command, fd) => [...within, ...mountCommand(staged, bundles, { owner, fd, hidden }), ...command],
+      enter: (command, fd) => [
+        ...within,
+        ...mountCommand(staged, bundles, { owner, fd, hidden, socket: trap?.socket ?? '' }),
+        ...command,
+      ],
       files: [file.path],
       start(launch) {
         try {
@@ -112,17 +124,37 @@ export function createUserNamespaceStages(
   };
 }
 
+/** Arguments of `SCRIPT`. */
+interface MountValues {
+  readonly owner: string;
+  readonly fd: number;
+  readonly hidden: readonly string[];
+  readonly socket: string;
+}
+
 function mountCommand(
   { layout, cwd, mountName }: StagedContainers,
   bundles: readonly (Bundle & { readonly container: WantedContainer })[],
-  { owner, fd, hidden }: { readonly owner: string; readonly fd: number; readonly hidden: readonly string[] },
+  { owner, fd, hidden, socket }: MountValues,
 ): readonly string[] {
   const containers = bundles.map(({ container: { name, image }, process: { user } }) => {
     return `${name}=${user.uid}:${user.gid}=${[...image.layers.keys()].join(':')}`;
   });
   const values = [layout.container, mountName, containers.join(' '), String(fd), owner];
   const unshare = ['/usr/bin/unshare', '--mount', '--propagation', 'slave', '--'];
-  return [...unshare, SHELL, '-c', SCRIPT, SHELL, ...values, layout.work, layout.outputs, cwd, hidden.join(' ')];
+  return [
+    ...unshare,
+    SHELL,
+    '-c',
+    SCRIPT,
+    SHELL,
+    ...values,
+    layout.work,
+    layout.outputs,
+    cwd,
+    hidden.join(' '),
+    socket,
+  ];
 }
 
 function expectKnown({ uid, gid, additionalGids }: ContainerUser, ids: number): void {

@@ -1,3 +1,20 @@
+import {
+  ALLOW,
+  argument,
+  AUDIT,
+  encodeFilter,
+  forArchitecture,
+  give,
+  IF_ANY_BIT,
+  IF_AT_LEAST,
+  IF_EQUAL,
+  type Instruction,
+  load,
+  NUMBER,
+  REFUSE,
+  unless,
+} from '../../system/seccomp-filter.ts';
+
 /**
  * The system calls that jobs in a sandbox cannot use: they configure the machine, change what is mounted, create
  * namespaces (in which a job would get capabilities that reach more of the kernel), or have let programs break out of
@@ -67,9 +84,9 @@ interface Architecture {
   readonly socket: number;
 }
 
-const X64: Architecture = { audit: 0xc000003e, refused: numbers(0), clone: 56, setns: 308, ioctl: 16, socket: 41 };
-const X86: Architecture = { audit: 0x40000003, refused: numbers(1), clone: 120, setns: 346, ioctl: 54, socket: 359 };
-const ARM64: Architecture = { audit: 0xc00000b7, refused: numbers(2), clone: 220, setns: 268, ioctl: 29, socket: 198 };
+const X64: Architecture = { audit: AUDIT.x64, refused: numbers(0), clone: 56, setns: 308, ioctl: 16, socket: 41 };
+const X86: Architecture = { audit: AUDIT.x86, refused: numbers(1), clone: 120, setns: 346, ioctl: 54, socket: 359 };
+const ARM64: Architecture = { audit: AUDIT.arm64, refused: numbers(2), clone: 220, setns: 268, ioctl: 29, socket: 198 };
 /** Number of clone3 everywhere. Its flags are in memory, which a filter cannot read; libraries then use clone. */
 const CLONE3 = 435;
 /** CLONE_NEWNS, NEWCGROUP, NEWUTS, NEWIPC, NEWUSER, NEWPID and NEWNET. */
@@ -83,36 +100,13 @@ export const AF_VSOCK = 40;
 /** The x32 variant of x86-64 has its own numbers, above this one. */
 const X32 = 0x40000000;
 
-const ALLOW = 0x7fff0000;
-const REFUSE = 0x00050000;
 const EPERM = REFUSE | 1;
 const ENOSYS = REFUSE | 38;
 
-/** Offsets in `struct seccomp_data`; of the arguments only the lower half matters here. */
-const NUMBER = 0;
-const AUDIT = 4;
-const ARGUMENT = (index: number) => 16 + 8 * index;
-
-const LOAD = 0x20;
-const IF_EQUAL = 0x15;
-const IF_AT_LEAST = 0x35;
-const IF_ANY_BIT = 0x45;
-const RETURN = 0x06;
-
-type Instruction = readonly [code: number, jumpTrue: number, jumpFalse: number, value: number];
-
-/** The filter for `bwrap --seccomp`: an array of `struct sock_filter`. @param architecture as `process.arch` */
+/** The filter for `bwrap --seccomp`. @param architecture as `process.arch` */
 export function seccompProgram(architecture: string): Uint8Array {
   const blocks = architecture === 'arm64' ? [ARM64] : [X64, X86];
-  const program = [...blocks.flatMap(block), give(EPERM)];
-  const bytes = Buffer.alloc(program.length * 8);
-  program.forEach(([code, jumpTrue, jumpFalse, value], index) => {
-    bytes.writeUInt16LE(code, index * 8);
-    bytes.writeUInt8(jumpTrue, index * 8 + 2);
-    bytes.writeUInt8(jumpFalse, index * 8 + 3);
-    bytes.writeUInt32LE(value, index * 8 + 4);
-  });
-  return bytes;
+  return encodeFilter([...blocks.flatMap(block), give(EPERM)]);
 }
 
 /** Decides all calls of one architecture, and continues after the block for others. */
@@ -130,24 +124,11 @@ function block({ audit, refused, clone, setns, ioctl, socket }: Architecture): r
     ...onArgument(socket, 0, [unless(IF_EQUAL, AF_VSOCK), give(EPERM)]),
     give(ALLOW),
   ];
-  return [load(AUDIT), [IF_EQUAL, 1, 0, audit], [0x05, 0, 0, rules.length], ...rules];
+  return forArchitecture(audit, rules);
 }
 
 function onArgument(number: number, index: number, rules: readonly Instruction[]): readonly Instruction[] {
-  return [[IF_EQUAL, 0, rules.length + 2, number], load(ARGUMENT(index)), ...rules, give(ALLOW)];
-}
-
-function load(offset: number): Instruction {
-  return [LOAD, 0, 0, offset];
-}
-
-/** Skips the next instruction unless the condition holds. */
-function unless(condition: number, value: number): Instruction {
-  return [condition, 0, 1, value];
-}
-
-function give(result: number): Instruction {
-  return [RETURN, 0, 0, result];
+  return [[IF_EQUAL, 0, rules.length + 2, number], load(argument(index)), ...rules, give(ALLOW)];
 }
 
 function numbers(column: 0 | 1 | 2): readonly number[] {

@@ -1,17 +1,22 @@
-import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
-import { tryPromises } from '../../launch/isolation-promises.ts';
+import type { FoundIsolation, TryEnclosure } from '../../launch/enclosure.ts';
+import { tryIsolation } from '../../launch/isolation-promises.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import { findCommand } from '../../system/find-command.ts';
 import { createMakeMemoryFile } from '../../system/memory-file.ts';
 import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
-import { ENV, findJobAccount, SETPRIV } from '../users/job-account.ts';
+import type { FolderRenames } from '../overlay/input-overlay.ts';
+import { ENV, SETPRIV } from '../users/job-account.ts';
 import { createOpenOwner } from './sandbox-commands.ts';
 import { seccompProgram } from './sandbox-seccomp.ts';
 import { openSandboxSystem } from './sandbox-system.ts';
 import { createSandboxes } from './sandbox.ts';
 
-/** Jobs in a sandbox run as this user if the node runs as root. */
-const UNPRIVILEGED = 'nobody';
+export interface SandboxSupportDependencies {
+  readonly tryEnclosure: TryEnclosure;
+  /** A string describes what is missing. */
+  readonly networks: JobNetworks | string;
+  readonly openRenames: () => Promise<FolderRenames>;
+}
 
 /**
  * Finds out whether jobs can run in sandboxes here, by starting one.
@@ -19,9 +24,9 @@ const UNPRIVILEGED = 'nobody';
  * @returns how, or what is missing
  */
 export async function detectSandboxes(
-  { tryEnclosure, networks }: { readonly tryEnclosure: TryEnclosure; readonly networks: JobNetworks | string },
+  { tryEnclosure, networks, openRenames }: SandboxSupportDependencies,
   { dataDir }: { readonly dataDir: string },
-): Promise<Enclose | string> {
+): Promise<FoundIsolation | string> {
   if (typeof networks === 'string') return networks;
   const path = `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}`;
   const bwrap = findCommand('bwrap', { path, cwd: '/' });
@@ -30,19 +35,19 @@ export async function detectSandboxes(
     if (findCommand(program, { path, cwd: '/' }).kind !== 'found') return `there is no ${program}`;
   }
   const makeMemoryFile = await createMakeMemoryFile();
-  const account = process.getuid?.() === 0 ? findJobAccount(UNPRIVILEGED) : null;
+  const renames = await openRenames();
   const dependencies = {
     executable: bwrap.executable,
-    system: await openSandboxSystem(account === null ? 'node' : 'other', dataDir),
+    system: await openSandboxSystem(process.getuid?.() === 0 ? 'other' : 'node', dataDir),
     seccomp: makeMemoryFile(seccompProgram(process.arch)),
     makeMemoryFile,
     openOwner: await createOpenOwner(),
     networks,
-    account,
+    renames,
   };
   const enclose = createSandboxes({ ...dependencies, networks: usedOnce(networks) });
-  const problem = await tryPromises(tryEnclosure, { isolation: 'sandbox', enclose, capabilities: 0n });
-  return problem === null ? createSandboxes(dependencies) : explain(problem);
+  const tried = await tryIsolation(tryEnclosure, { isolation: 'sandbox', enclose, capabilities: 0n }, renames);
+  return typeof tried === 'string' ? explain(tried) : { ...tried, enclose: createSandboxes(dependencies) };
 }
 
 /** What to do about a message of bwrap. */

@@ -1,14 +1,15 @@
 import { chownSync, existsSync, realpathSync } from 'node:fs';
 import type { AttemptEnd } from '../../../../src/jobs/job.ts';
-import type { AttemptLayout } from '../../../platform/attempts/attempt-layout.ts';
-import type { Enclose, Preparation } from '../../launch/enclosure.ts';
+import { type AttemptLayout, ISOLATED_PATHS } from '../../../platform/attempts/attempt-layout.ts';
+import type { Enclose, Preparation, WantedProcess } from '../../launch/enclosure.ts';
 import { jobEnvironment } from '../../launch/job-environment.ts';
 import { commandNotFound, machineUnable } from '../../launch/launch-failure.ts';
 import type { Assignment } from '../../protocol/ports.ts';
-import { findCommand } from '../../system/find-command.ts';
+import { findCommand, type FoundCommand } from '../../system/find-command.ts';
 import type { MakeMemoryFile, MemoryFile } from '../../system/memory-file.ts';
 import { type JobNetwork, type JobNetworks, NO_NETWORK, wantedNetwork, withApi } from '../network/job-networks.ts';
-import { accountVariables, findJobAccount } from '../users/job-account.ts';
+import { type FolderRenames, mountInputs, withInputOverlay } from '../overlay/input-overlay.ts';
+import { accountVariables, findSandboxAccount } from '../users/job-account.ts';
 import { giveFolders, giveInputs } from '../users/job-folders.ts';
 import {
   capabilityOptions,
@@ -29,8 +30,7 @@ export interface SandboxDependencies {
   readonly makeMemoryFile: MakeMemoryFile;
   readonly openOwner: OpenOwner;
   readonly networks: Pick<JobNetworks, 'take'>;
-  /** The user of the jobs; null for that of this process, which is not root. */
-  readonly account: SandboxAccount;
+  readonly renames: FolderRenames;
 }
 
 const NAMESPACES = words('--unshare-pid --unshare-ipc --unshare-uts --unshare-cgroup-try');
@@ -41,42 +41,57 @@ const NETWORK = 5;
 const TMP = '/tmp';
 /** How bwrap reports the exit code for a program that does not exist. */
 const NOT_FOUND = '{ "exit-code": 127 }';
-/** Numbers without a name, for a node whose plain jobs have the usual user of sandboxes. */
-const OTHER_USER = '65533:65533';
+const OWN_MOUNTS = words('/usr/bin/unshare --mount --propagation slave --');
 
 /**
  * Runs a job in namespaces of its own, which bwrap creates: it sees the system of the machine, read-only, and of the
- * node's data only its own folders, under their usual paths.
+ * node's data only its own folders, at `ISOLATED_PATHS`.
  *
  * The first process is bwrap, which waits outside for the job's program and ends with its exit code. All signals are
  * blocked for it, so that those for the job's process group reach only the job. KILL ends everything inside, daemons
  * included, because the group has the first process of the pid namespace.
  */
 export function createSandboxes(dependencies: SandboxDependencies): Enclose {
-  const { networks } = dependencies;
+  const { networks, renames } = dependencies;
   return (assignment, layout, wanted) => {
-    const { command, cwd, stdin, groups } = wanted;
+    const { command, stdin, groups } = wanted;
     const path = wanted.env['PATH'] ?? '';
     const [name = ''] = command;
-    const found = findCommand(name, { path, cwd });
-    if (found.kind === 'notFound') return refused(commandNotFound(name));
+    const found = findProgram(name, wanted, layout);
+    // A symbolic link may lead from one layer of an overlay into the other, which only the sandbox can follow.
+    if (found.kind === 'notFound' && assignment.keptInputs === undefined) return refused(commandNotFound(name));
     let network: JobNetwork | null = null;
     try {
-      const account = accountOf(assignment, dependencies);
+      const account = findSandboxAccount(assignment.user ?? null);
       if (account !== null) {
-        giveFolders(layout, cwd, account);
+        giveFolders(layout, wanted.cwd, account);
         if (stdin === layout.stdin) chownSync(stdin, account.uid, account.gid);
       }
       const system = dependencies.system(assignment.sandboxPaths ?? []);
       network = networks.take(wantedNetwork(assignment));
       const user = account === null ? {} : { user: accountVariables(account) };
-      const env = jobEnvironment(withApi(assignment, network), { ...layout, tmp: TMP }, { path, ...user });
-      const folders = [...parentFolders(layout.work), ...bind(layout.work), ...bind(layout.outputs)];
-      const options = [...system.options, ...folders, ...groupOptions(groups), ...commandLineOptions(assignment)];
-      const before = account === null ? [] : giveInputs(layout, assignment, account);
-      const whyNotFound = () => (found.kind === 'found' ? whyHidden(found.executable, { system, layout }) : null);
+      const inside = { ...layout, ...ISOLATED_PATHS, tmp: TMP };
+      const env = jobEnvironment(withApi(assignment, network), inside, { path, ...user });
+      const cwd = movePath(wanted.cwd, layout.work, inside.work);
+      const options = [
+        ...system.options,
+        ...folderOptions(layout),
+        ...groupOptions(groups),
+        ...commandLineOptions(assignment),
+      ];
+      const give = account === null ? [] : giveInputs(layout, assignment, account);
+      const mount = mountInputs(assignment, layout, renames);
+      // The files are given away before the mount, because those of the lower layer have their owners already.
+      const before = mount.length === 0 ? give : [...give, ...OWN_MOUNTS, ...mount];
+      const whyNotFound = () => {
+        if (found.kind === 'notFound') return commandNotFound(name);
+        return found.kind === 'found' ? whyHidden(found.executable, { system, layout }) : null;
+      };
       const program = { command, env, cwd, stdin, before, network, options, whyNotFound };
-      return prepare({ ...dependencies, account }, program, layout);
+      const ready = prepare({ ...dependencies, account }, program, layout);
+      const isTrapped = mount.length > 0 && renames.kind === 'byTrap';
+      const request = isTrapped ? { ...ready.request, spawn: renames.trap.spawn } : ready.request;
+      return withInputOverlay({ ...ready, request }, assignment, layout, renames);
     } catch (error) {
       network?.opened();
       network?.release();
@@ -85,13 +100,20 @@ export function createSandboxes(dependencies: SandboxDependencies): Enclose {
   };
 }
 
-/**
- * Not the user of plain jobs, who could read the environment and the files of its processes through /proc.
- * @throws Rejection `invalidRequest`
- */
-function accountOf({ user }: Assignment, { account }: SandboxDependencies): SandboxAccount {
-  const isShared = user !== undefined && account !== null && findJobAccount(user).uid === account.uid;
-  return isShared ? findJobAccount(OTHER_USER) : account;
+/** Looks for the program among the machine's, and in both layers of the work folder. */
+function findProgram(name: string, { cwd, env }: WantedProcess, { work, keptInputs }: AttemptLayout): FoundCommand {
+  const findIn = (layer: string): FoundCommand => {
+    const onMachine = (path: string) => movePath(path, ISOLATED_PATHS.work, layer);
+    const path = (env['PATH'] ?? '').split(':').map(onMachine).join(':');
+    return findCommand(onMachine(name), { path, cwd: movePath(cwd, work, layer) });
+  };
+  const found = findIn(work);
+  return found.kind === 'notFound' ? findIn(keptInputs) : found;
+}
+
+/** The same path in another folder, if it is in the first one. */
+function movePath(path: string, from: string, to: string): string {
+  return isWithin(path, from) ? to + path.slice(from.length) : path;
 }
 
 /** Null if the sandbox has this program of the machine. */
@@ -116,12 +138,18 @@ interface Sandboxed {
   /** Further arguments of bwrap. */
   readonly options: readonly string[];
   /** What explains the exit code of a program that was not found, if anything does. */
-  readonly whyNotFound: () => string | null;
+  readonly whyNotFound: () => string | AttemptEnd | null;
 }
 
 /** @throws Fault or a system error */
 export function prepare(
-  { executable, seccomp, makeMemoryFile, openOwner, account }: SandboxDependencies,
+  {
+    executable,
+    seccomp,
+    makeMemoryFile,
+    openOwner,
+    account,
+  }: Omit<SandboxDependencies, 'renames'> & { readonly account: SandboxAccount },
   { command, env, cwd, stdin, before, network, options, whyNotFound }: Sandboxed,
   { outputs }: { readonly outputs: string },
 ): Extract<Preparation, { kind: 'ready' }> {
@@ -207,8 +235,9 @@ function commandLineOptions({ commandLine }: Assignment): readonly string[] {
   return commandLine === undefined ? [] : [...parentFolders(commandLine), '--ro-bind-try', commandLine, commandLine];
 }
 
-function bind(path: string): readonly string[] {
-  return ['--bind', path, path];
+function folderOptions({ work, outputs }: AttemptLayout): readonly string[] {
+  const binds = ['--bind', work, ISOLATED_PATHS.work, '--bind', outputs, ISOLATED_PATHS.outputs];
+  return [...parentFolders(ISOLATED_PATHS.work), ...binds];
 }
 
 function refused(end: AttemptEnd): Preparation {

@@ -8,6 +8,9 @@ export const ENV = existsSync(GNU_ENV) ? GNU_ENV : '/usr/bin/env';
 export const NSENTER = '/usr/bin/nsenter';
 export const SETPRIV = '/usr/bin/setpriv';
 const SHELL = '/bin/sh';
+const SANDBOX_USER = 'nobody';
+/** Numbers without a name, for a node whose plain jobs have the usual user of sandboxes. */
+const OTHER_SANDBOX_USER = '65533:65533';
 
 /** The user as which jobs run, if that is not the user of this process. */
 export type JobAccount = Omit<ContainerUser, 'home'>;
@@ -29,6 +32,19 @@ export function findJobAccount(user: string): JobAccount {
       },
     );
   }
+}
+
+/**
+ * The user of a job in a sandbox; null for that of this process, which is not root. It is not the user of plain jobs, who
+ * could read the environment and the files of its processes through /proc.
+ * @param plainUser the user of plain jobs, if that is not root
+ * @throws Rejection `invalidRequest`
+ */
+export function findSandboxAccount(plainUser: string | null): JobAccount | null {
+  if (process.getuid?.() !== 0) return null;
+  const usual = findJobAccount(SANDBOX_USER);
+  const isTaken = plainUser !== null && findJobAccount(plainUser).uid === usual.uid;
+  return isTaken ? findJobAccount(OTHER_SANDBOX_USER) : usual;
 }
 
 /** The variables that name the user of a job. */

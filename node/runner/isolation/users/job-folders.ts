@@ -13,12 +13,13 @@ const OTHERS = 0o077;
  * Input files stay what they are, links to files that other jobs use too, unless the user could not read them: then it
  * gets the file if that has no other link, and otherwise a copy. The inputs may contain a link with any name that can be
  * predicted, and nothing may be written through it, so `mktemp` makes the file. Only the job's own copies are writable:
- * its caches, and inputs that it may change.
+ * its caches, and inputs that it may change. What the user owns already is not touched, or an unchanged cache would seem
+ * changed.
  */
 const GIVE_INPUTS_SCRIPT = `PATH=${DEFAULT_PATH}
 work=$1 owner=$2 mode=$3
 shift 3
-find "$work" \\( -type d -o -type f -perm -200 -o -type f ! -perm -004 -links 1 \\) -exec chown "$owner" {} + -o -type f ! -perm -004 -exec /bin/sh -c '
+find "$work" -uid "\${owner%:*}" -gid "\${owner#*:}" -o \\( -type d -o -type f -perm -200 -o -type f -links 1 \\) -exec chown "$owner" {} + -o -type f ! -perm -004 -exec /bin/sh -c '
   for path do
     copy=$(mktemp "\${path%/*}/XXXXXXXXXXXX") && cp -p "$path" "$copy" && chown "$0" "$copy" && mv -f "$copy" "$path" || exit
   done' "$owner" {} + && chmod "$mode" "$work/.." && exec "$@"`;

@@ -6,7 +6,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { type BlobName, formatName } from '../../../../src/content/cas/digest.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
 import type { Outputs } from '../../../../src/jobs/job.ts';
-import type { InputSharing, OutputPlaces, TreePart } from '../../../blobs/api/job-trees.ts';
+import type { InputSharing, JobTrees, OutputPlaces, TreePart } from '../../../blobs/api/job-trees.ts';
 import { DiskJobTrees } from '../../../blobs/trees/job-trees.ts';
 import { withStorageErrors } from '../../../platform/fs/storage-error.ts';
 import {
@@ -33,7 +33,7 @@ export interface FileTransfersOptions extends MemberRequestsOptions {
 }
 
 /** All that a worker does with the bytes of blobs. Arguments and results are plain data, for calls between threads. */
-export interface FileTransfers {
+export interface FileTransfers extends Pick<JobTrees, 'lendInputs' | 'takeBackInputs' | 'detachFolders'> {
   materialise(parts: readonly TreePart[], folder: string, sharing: InputSharing, signal: AbortSignal): Promise<void>;
   /** The seal of a cache is that of its folder. */
   keep(places: OutputPlaces): Promise<{ readonly outputs: Outputs; readonly sealed: Sealed | null } | null>;
@@ -69,6 +69,8 @@ export async function openFileTransfers(options: FileTransfersOptions): Promise<
     const known = entered === null ? undefined : stored;
     const outputs = await trees.keep({ ...rest, ...(known && { stored: known }) });
     if (outputs === null) return null;
+    const sealedAtOnce = upload.sealOf(outputs.rootDigest);
+    if (sealedAtOnce !== null) return { outputs, sealed: sealedAtOnce };
     const sealed = await calls.call('seal', {
       ...owner,
       root: outputs.rootDigest,
@@ -85,6 +87,13 @@ export async function openFileTransfers(options: FileTransfersOptions): Promise<
       for (const { root } of parts) entered.use(blobs.admit(root));
       await trees.materialise(parts, folder, signal, sharing);
     },
+    async lendInputs(parts, folder, signal, terms) {
+      using entered = new DisposableStack();
+      for (const { root } of parts) entered.use(blobs.admit(root));
+      return await trees.lendInputs(parts, folder, signal, terms);
+    },
+    takeBackInputs: (loan, folders) => trees.takeBackInputs(loan, folders),
+    detachFolders: (loan, overlay, paths) => trees.detachFolders(loan, overlay, paths),
     keep: (outputs) => keep(outputs).catch(blameMachine),
     checkDisk: (removable) => trees.checkDisk(removable),
     call: (name, request, patienceMs) => calls.call(name, request, patienceMs),

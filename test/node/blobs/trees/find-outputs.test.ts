@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { findOutputs } from '../../../../node/blobs/trees/find-outputs.ts';
-import { describeAt, scanFolder } from '../../../../node/blobs/trees/scan-folder.ts';
+import { PLAIN_INSPECTOR } from '../../../../node/blobs/trees/inspector.ts';
 import { treeOf } from '../../../../node/blobs/trees/tree-of-folder.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';
 
@@ -97,15 +97,26 @@ describe('the outputs of a job', () => {
   it('are found in one walk, whatever the number of patterns', async () => {
     await write(...Array.from({ length: 50 }, (_, at) => `work/deep/${at}/file${at}.txt`));
     const patterns = Array.from({ length: 50 }, (_, at) => `**/file${at}.txt`);
-    const walks: string[] = [];
-    const scan = (folder: string) => {
-      walks.push(folder);
-      return scanFolder(folder);
-    };
-    const places = { work: work(), outputs: outputs(), patterns: [...patterns, 'deep/*/none', 'deep/7'] };
-    expect(await Array.fromAsync(findOutputs(places, { scan, describe: describeAt }))).toHaveLength(51);
-    expect(walks).toEqual([work(), outputs()]);
+    const { listed, paths } = await foundByListing(...patterns, 'deep/*/none', 'deep/7');
+    expect([paths.length, listed.length, new Set(listed).size]).toEqual([51, 53, 53]);
   });
+
+  it('are not searched for in folders that are deeper than any pattern', async () => {
+    await write('work/main.o', 'work/src/lib/a.o', 'work/out/deep/b');
+    const { listed, paths } = await foundByListing('*.o', 'out');
+    expect(paths).toEqual(['main.o', 'out', 'out/deep', 'out/deep/b']);
+    expect(listed).toEqual([work(), join(work(), 'out'), join(work(), 'out/deep'), outputs()]);
+  });
+
+  async function foundByListing(...patterns: readonly string[]) {
+    const listed: string[] = [];
+    const list = (folder: string, path: string) => {
+      listed.push(folder);
+      return PLAIN_INSPECTOR.list(folder, path);
+    };
+    const all = findOutputs({ work: work(), outputs: outputs(), patterns }, { ...PLAIN_INSPECTOR, list });
+    return { listed, paths: (await Array.fromAsync(all)).map(({ path }) => path) };
+  }
 
   it('include the contents of QUORATE_OUTPUTS', async () => {
     await write('work/dist/a', 'outputs/dist/b', 'outputs/c');

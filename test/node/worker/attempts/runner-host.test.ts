@@ -43,6 +43,7 @@ const NO_IMAGES: RunnerHostDependencies['images'] = {
 };
 
 const NO_FILES: RunnerHostDependencies['files'] = {
+  release: () => null,
   prepare: async () => ({ kind: 'stopped' }),
   stop: () => undefined,
   discard: async () => undefined,

@@ -56,6 +56,7 @@ function setUp(spec: object = { inputs }, options: Partial<StarterOptions> = {})
           return prepared.promise;
         },
         stop: () => undefined,
+        release: () => null,
         discard: async (folder) => void discarded.push(folder),
       },
       commandLine: { prepare: () => installed.promise },
@@ -63,6 +64,7 @@ function setUp(spec: object = { inputs }, options: Partial<StarterOptions> = {})
     },
     {
       isolation: ({ isolation }) => (isolation === 'sandbox' ? 'sandbox' : 'process'),
+      hasOverlay: () => false,
       jobUser: 'ci',
       devices: [],
       incarnation: () => session.incarnation,

@@ -29,6 +29,9 @@ afterEach(async () => {
 
 const trees: JobTrees = {
   materialise: (_parts, folder) => mkdir(folder),
+  lendInputs: () => expect.unreachable(),
+  takeBackInputs: () => expect.unreachable(),
+  detachFolders: () => expect.unreachable(),
   keep: async () => null,
   checkDisk: async () => 0,
 };

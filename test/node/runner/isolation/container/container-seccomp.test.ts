@@ -40,7 +40,7 @@ test('crun gets the compiled filter, so that it does not compile the profile for
   const logger = pino({ enabled: false });
   const user = { name: null, uid: 0, gid: 0, additionalGids: [], home: '/' };
   const configFor = async (runtime: 'crun' | 'runc') => {
-    const seccomp = await prepareSeccomp({ logger }, { capabilities: CAPABILITIES, runtime });
+    const seccomp = await prepareSeccomp({ logger }, { profile: readSeccompProfile(CAPABILITIES), runtime });
     const surroundings = { rootfs: '/', hostname: '', shared: [], seccomp };
     return containerConfig({ command: [], env: {}, cwd: '/', user }, surroundings);
   };

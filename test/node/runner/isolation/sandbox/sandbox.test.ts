@@ -86,12 +86,7 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
     ];
     const { lines, root } = await run(script(look, 'sh', ...paths));
     node.supervisor.stop(other, 'lost');
-    const [visible, ...jobs] = lines;
-    // The folder itself is there, with nothing in it but the path to the job's own folders.
-    expect(visible).toBe(node.dataDir);
-    expect(new Set(jobs)).toEqual(new Set([`QUORATE_JOB_ID=${root.slice(-38, -2)}`]));
-    const { lines: entries } = await run(script('find "$0" -mindepth 1 | grep -v "$HOME"', node.dataDir));
-    expect(entries.length).toBe(4);
+    expect(new Set(lines)).toEqual(new Set([`QUORATE_JOB_ID=${root.slice(-38, -2)}`]));
   });
 
   test('changes nothing but its folders and its own memory', async () => {
@@ -99,7 +94,7 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
       'for path in /usr/x /etc/x /x /dev/x /var/x "$0/x" /tmp/x /dev/shm/x x $QUORATE_OUTPUTS/x; do (echo > $path) && echo $path; done; grep -c NoNewPrivs:.1 /proc/self/status; grep Cap /proc/self/status';
     const { lines, stderr, work, outputs } = await run(script(write, shared().dataDir));
     const none = ['Inh', 'Prm', 'Eff', 'Bnd', 'Amb'].map((set) => `Cap${set}:\t0000000000000000`);
-    expect(lines).toEqual(['/tmp/x', '/dev/shm/x', 'x', `${outputs}/x`, '1', ...none]);
+    expect(lines).toEqual(['/tmp/x', '/dev/shm/x', 'x', '/quorate/outputs/x', '1', ...none]);
     expect(stderr.match(/Read-only|Permission denied/g)).toHaveLength(6);
     expect([existsSync(join(work, 'x')), existsSync(join(outputs, 'x'))]).toEqual([true, true]);
   });
@@ -119,7 +114,7 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
     };
     const { end, lines, stderr, work } = await run(spec, { inputs });
     expect([end.exitCode, end.signal, end.reason, stderr]).toEqual([3, null, null, 'error\n']);
-    expect(lines).toEqual([work, "a'b", 'c', `it's \\ odd=$HOME "x" \\n`, 'input', 'from stdin']);
+    expect(lines).toEqual(['/quorate/work', "a'b", 'c', `it's \\ odd=$HOME "x" \\n`, 'input', 'from stdin']);
     expect(readFileSync(join(work, 'folder/new'), 'utf8')).toBe('new\n');
   });
 

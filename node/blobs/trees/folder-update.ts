@@ -1,0 +1,165 @@
+import { mkdirSync, unlinkSync } from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { TreeEntry } from '../../../src/content/cas/tree.ts';
+import { FILES_PER_TURN } from './file-cache.ts';
+import { diskBytesOf, type KeptFolder, type KeptFolders } from './kept-folders.ts';
+import type { FolderSource } from './materialise.ts';
+import { EMPTY_OUTLINE, type Leaf, leavesOf, type Outline } from './outlines.ts';
+
+export interface FolderUpdateDependencies {
+  readonly kept: Pick<KeptFolders, 'findEqual' | 'findByOrigin' | 'take' | 'add'>;
+  readonly source: Pick<FolderSource, 'read'>;
+}
+
+export interface FolderUpdateOptions {
+  /** The path of the folder, which does not exist yet. */
+  readonly root: string;
+  /** As in `FolderContents`. */
+  readonly style: string;
+  readonly signal: AbortSignal;
+}
+
+/** Only this many of the kept folders with the same origin are compared with a wanted one. */
+const CANDIDATES_MAX = 8;
+
+/**
+ * Assembles the folders of a tree from kept ones, and finds the files that are still missing. It visits only the folders
+ * that differ, so its work follows the size of the change.
+ */
+export class FolderUpdate {
+  /** The files and symbolic links that the caller has to create, with their whole paths. */
+  readonly missing: TreeEntry[] = [];
+  /** The paths of the folders that were created. */
+  readonly created: string[] = [];
+  readonly #dependencies: FolderUpdateDependencies;
+  readonly #options: FolderUpdateOptions;
+  readonly #leaves = new Map<Outline, ReadonlyMap<string, Leaf>>();
+  #steps = 0;
+
+  constructor(dependencies: FolderUpdateDependencies, options: FolderUpdateOptions) {
+    this.#dependencies = dependencies;
+    this.#options = options;
+  }
+
+  /** @throws the errors of the source; a system error. The contents of the folder are not known then */
+  async assemble(wanted: Outline): Promise<void> {
+    await this.#provide('', undefined, wanted);
+  }
+
+  /** @param origin the path below the root, with a slash before each name @param present what is there now */
+  async #provide(origin: string, present: Outline | undefined, wanted: Outline): Promise<void> {
+    if (present?.id === wanted.id) return;
+    await this.#pause();
+    const base = this.#placeBase(origin, present, wanted);
+    if (base.id !== wanted.id) await this.#change(origin, base, wanted);
+  }
+
+  /** Puts the folder in place from which the wanted one takes the least work. @returns what it contains */
+  #placeBase(origin: string, present: Outline | undefined, wanted: Outline): Outline {
+    const { kept } = this.#dependencies;
+    const path = this.#options.root + origin;
+    const base = this.#chooseBase(origin, present, wanted);
+    if (base === 'present' && present !== undefined) return present;
+    if (present !== undefined) this.#setAside(origin, present);
+    if (typeof base === 'object') {
+      kept.take(base, path);
+      return base.outline;
+    }
+    mkdirSync(path);
+    this.created.push(path);
+    return EMPTY_OUTLINE;
+  }
+
+  #chooseBase(origin: string, present: Outline | undefined, wanted: Outline): KeptFolder | 'present' | 'empty' {
+    const { kept } = this.#dependencies;
+    const { style } = this.#options;
+    const equal = kept.findEqual(style, wanted);
+    if (equal !== undefined) return equal;
+
+    let best: KeptFolder | 'present' | 'empty' = 'empty';
+    let bestGain = -1;
+    const consider = (candidate: KeptFolder | 'present', outline: Outline): void => {
+      const gain = this.#gainOf(outline, wanted);
+      if (gain <= bestGain) return;
+      best = candidate;
+      bestGain = gain;
+    };
+    if (present !== undefined) consider('present', present);
+    const earlier = kept.findByOrigin(style, origin).slice(-CANDIDATES_MAX);
+    for (const folder of earlier.toReversed()) consider(folder, folder.outline);
+    return best;
+  }
+
+  /**
+   * The size of what a folder has in common with the wanted one, less that of the files which would be deleted. If it is
+   * negative, the folder is worth more to the jobs that use it as it is, such as those with another toolchain. Its other
+   * subfolders do not count, because they are kept.
+   */
+  #gainOf(base: Outline, wanted: Outline): number {
+    if (base.id === wanted.id) return diskBytesOf(wanted);
+    let gain = 0;
+    for (const [name, leaf] of this.#leavesOf(base)) {
+      const bytes = diskBytesOf({ entries: 1, bytes: 'digest' in leaf ? leaf.digest.size : 0 });
+      gain += isSameLeaf(leaf, this.#leavesOf(wanted).get(name)) ? bytes : -bytes;
+    }
+    for (const [name, folder] of base.folders) {
+      const successor = wanted.folders.get(name);
+      if (successor !== undefined) gain += Math.max(0, this.#gainOf(folder, successor));
+    }
+    return gain;
+  }
+
+  /** Entries are removed before others are added, because a name may pass from a file or link to a folder. */
+  async #change(origin: string, base: Outline, wanted: Outline): Promise<void> {
+    const path = this.#options.root + origin;
+    // A worker can fetch a blob only after it has read, for this job, the folder that lists it.
+    for (const { name } of wanted.listings) await this.#dependencies.source.read(name);
+    const before = this.#leavesOf(base);
+    const after = this.#leavesOf(wanted);
+
+    for (const [name, leaf] of before) {
+      if (isSameLeaf(leaf, after.get(name))) continue;
+      await this.#pause();
+      unlinkSync(`${path}/${name}`);
+    }
+    for (const [name, folder] of base.folders) {
+      if (wanted.folders.has(name)) continue;
+      await this.#pause();
+      this.#setAside(`${origin}/${name}`, folder);
+    }
+
+    for (const [name, leaf] of after) {
+      if (!isSameLeaf(leaf, before.get(name))) this.missing.push(entryOf(leaf, `${path}/${name}`));
+    }
+    for (const [name, folder] of wanted.folders)
+      await this.#provide(`${origin}/${name}`, base.folders.get(name), folder);
+  }
+
+  #setAside(origin: string, outline: Outline): void {
+    const { root, style } = this.#options;
+    this.#dependencies.kept.add(root + origin, { outline, style, origin });
+  }
+
+  #leavesOf(outline: Outline): ReadonlyMap<string, Leaf> {
+    return this.#leaves.getOrInsertComputed(outline, leavesOf);
+  }
+
+  async #pause(): Promise<void> {
+    this.#steps += 1;
+    if (this.#steps % FILES_PER_TURN === 0) await nextTurn();
+    this.#options.signal.throwIfAborted();
+  }
+}
+
+function isSameLeaf(one: Leaf, other: Leaf | undefined): boolean {
+  if (other === undefined) return false;
+  if ('target' in one) return 'target' in other && one.target === other.target;
+  if ('target' in other) return false;
+  const isSameBlob = one.digest.hash === other.digest.hash && one.digest.size === other.digest.size;
+  return isSameBlob && one.executable === other.executable && one.mode === other.mode;
+}
+
+function entryOf(leaf: Leaf, path: string): TreeEntry {
+  if ('target' in leaf) return { kind: 'symlink', path, target: leaf.target };
+  return { kind: 'file', path, digest: leaf.digest, executable: leaf.executable, mode: leaf.mode };
+}

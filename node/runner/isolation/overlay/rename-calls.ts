@@ -1,0 +1,49 @@
+import {
+  ALLOW,
+  AUDIT,
+  encodeFilter,
+  forArchitecture,
+  give,
+  IF_EQUAL,
+  load,
+  NOTIFY,
+  NUMBER,
+  unless,
+} from '../../system/seccomp-filter.ts';
+import type { SeccompProfile } from '../container/compile-seccomp.ts';
+
+const NAMES = ['rename', 'renameat', 'renameat2'] as const;
+type RenameCall = (typeof NAMES)[number];
+
+/** The numbers of these system calls, by architecture. */
+const NUMBERS: ReadonlyMap<number, ReadonlyMap<number, RenameCall>> = new Map([
+  [AUDIT.x64, byNumber({ rename: 82, renameat: 264, renameat2: 316 })],
+  [AUDIT.x86, byNumber({ rename: 38, renameat: 302, renameat2: 353 })],
+  [AUDIT.arm64, byNumber({ renameat: 38, renameat2: 276 })],
+]);
+
+export function findRenameCall(architecture: number, number: number): RenameCall | undefined {
+  return NUMBERS.get(architecture)?.get(number);
+}
+
+/** A filter that passes each rename to its listener, and allows everything else. */
+export function renameFilter(): Uint8Array {
+  const blocks = [...NUMBERS].flatMap(([audit, calls]) => {
+    const rules = [...calls.keys()].flatMap((number) => [unless(IF_EQUAL, number), give(NOTIFY)]);
+    return forArchitecture(audit, [load(NUMBER), ...rules, give(ALLOW)]);
+  });
+  return encodeFilter([...blocks, give(ALLOW)]);
+}
+
+/** The same for the profile of a container. @param listenerPath the socket to which the runtime sends the listener */
+export function notifyOfRenames(profile: SeccompProfile, listenerPath: string): SeccompProfile {
+  const isOther = (name: string): boolean => !NAMES.some((call) => call === name);
+  const others = profile.syscalls
+    .map((rule) => ({ ...rule, names: rule.names.filter(isOther) }))
+    .filter(({ names }) => names.length > 0);
+  return { ...profile, listenerPath, syscalls: [...others, { names: NAMES, action: 'SCMP_ACT_NOTIFY' }] };
+}
+
+function byNumber(numbers: Partial<Record<RenameCall, number>>): ReadonlyMap<number, RenameCall> {
+  return new Map(NAMES.flatMap((name) => (numbers[name] === undefined ? [] : [[numbers[name], name] as const])));
+}
