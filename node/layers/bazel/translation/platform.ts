@@ -15,6 +15,21 @@ const RESOURCES = new Set(['cpu', 'memory', 'gpu', 'disk']);
 const KNOWN_LABELS: Readonly<Record<string, string>> = { osfamily: 'os', isa: 'arch', arch: 'arch' };
 
 /**
+ * Properties that clients add by themselves and that do not describe a machine. Like all others, they still separate
+ * cache entries.
+ */
+const IGNORED = new Set([
+  // Bazel and Buck2 mark actions that a persistent worker could run. Their command also works as an ordinary process.
+  'persistentWorkerKey',
+  'persistentWorkerProtocol',
+  // Pants sends this to every server, but it is an extension of one.
+  'JDK_SYMLINK',
+  // With these, reclient separates the cached results of its versions and of its users.
+  'reproxy-version',
+  'cache-silo',
+]);
+
+/**
  * Translates platform properties to resources, the queue, an isolation, or labels that the runner must have.
  * @throws Rejection `invalidRequest` for labels that no runner can have
  */
@@ -28,6 +43,7 @@ export function specOfPlatform(properties: readonly Property[]): Partial<JobSpec
   let queue: string | null = null;
   let details: Details = {};
   for (const { name, value } of properties) {
+    if (IGNORED.has(name)) continue;
     if (value === '' && (RESOURCES.has(name) || name === 'queue')) continue;
     const detail = detailOf(name, value, enclosed);
     if (detail !== null) details = { ...details, ...detail };

@@ -133,6 +133,14 @@ describe('a platform property', () => {
     expect(() => specOf({ platform: { properties } })).toThrow('more than 64 platform properties');
   });
 
+  it.each([
+    ['Bazel or Buck2', { persistentWorkerKey: 'a1'.repeat(32), persistentWorkerProtocol: 'json' }],
+    ['Pants', { JDK_SYMLINK: '.jdk' }],
+    ['reclient', { 'reproxy-version': '0.185.0.db415f21', 'cache-silo': 'any "text"' }],
+  ])('that %s adds by itself does not change the job', (_, properties) => {
+    expect(specOf(platform(properties))).toEqual(specOf({}));
+  });
+
   it('for a resource or the queue is not set if it is empty', () => {
     const { resources, queue } = specOf(platform({ cpu: '', memory: '', queue: '' }));
     expect([resources, queue]).toEqual([undefined, undefined]);
