@@ -1,6 +1,7 @@
 import type { QueuedJob } from '../jobs/job.ts';
 import { type HeapEntry, IndexedHeap } from './indexed-heap.ts';
-import type { JobClass, Lane } from './lane.ts';
+import type { JobClass } from './job-classes.ts';
+import type { Lane } from './lane.ts';
 
 /** How many classes at the front of each lane are considered. */
 export const CLASSES_PER_LANE = 8;

@@ -1,7 +1,8 @@
 import TinyQueue from 'tinyqueue';
 import { assert } from '../base/errors.ts';
 import type { QueuedJob } from '../jobs/job.ts';
-import { type JobClass, orderKey } from './lane.ts';
+import type { JobClass } from './job-classes.ts';
+import { orderKey } from './order-key.ts';
 
 /** The next job of a class. */
 export interface Head {
@@ -13,8 +14,8 @@ export interface Head {
 }
 
 /**
- * Iterates over the jobs of a lane in order, by merging its classes. A class is opened only when its first job is
- * reached. The lane must not change during the iteration.
+ * Iterates over jobs by their order keys, by merging their classes. A class is opened only when its first job is
+ * reached. The classes must not change during the iteration.
  */
 export class HeadsInOrder {
   readonly #heads: MergedQueue<Head>;
@@ -47,7 +48,7 @@ export class HeadsInOrder {
 function* firstHeads(classes: Iterable<JobClass, undefined>): Generator<Head, undefined> {
   for (const jobClass of classes) {
     const job = jobClass.jobs.first();
-    assert(job !== undefined, 'a class of a lane holds a job');
+    assert(job !== undefined, 'a listed class holds a job');
     yield { jobClass, job, key: orderKey(job), rest: null };
   }
   return undefined;

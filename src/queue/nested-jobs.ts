@@ -1,7 +1,8 @@
 import type { JobId } from '../base/ids.ts';
 import type { QueuedJob, UnfinishedJob, WaitingJob } from '../jobs/job.ts';
 import { depthOf, waitersOf } from '../jobs/nesting.ts';
-import { classKey, orderKey } from './lane.ts';
+import { classKey } from './job-classes.ts';
+import { orderKey } from './order-key.ts';
 import { SortedRun } from './sorted-run.ts';
 
 const NONE: ReadonlySet<JobId> = new Set();

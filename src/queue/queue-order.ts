@@ -2,7 +2,9 @@ import { assert } from '../base/errors.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { QueuedJob } from '../jobs/job.ts';
 import type { JobPlan } from '../jobs/plan.ts';
-import { firstKeyOf, type JobClass, Lane, orderKey, type SharedClasses } from './lane.ts';
+import type { JobClass } from './job-classes.ts';
+import { Lane, type SharedClasses } from './lane.ts';
+import { firstKeyOf } from './order-key.ts';
 import { SortedRun } from './sorted-run.ts';
 
 /** The queued jobs of one queue. */
@@ -99,14 +101,14 @@ export class JobQueue {
   }
 
   /**
-   * The number of jobs that certainly come before this one: those of higher priority, and older ones of its queue and
-   * project.
+   * The number of jobs that certainly come before this one: those of higher priority, and those that its lane puts
+   * first.
    */
   ahead(job: QueuedJob): number {
     const { queue, project, priority } = job.plan;
     const own = this.#queues.get(queue)?.lanes.get(project);
     let ahead = 0;
-    for (const lane of this.#lanes.values()) ahead += lane.rank(lane === own ? orderKey(job) : firstKeyOf(priority));
+    for (const lane of this.#lanes.values()) ahead += lane === own ? lane.ahead(job) : lane.rank(firstKeyOf(priority));
     return ahead;
   }
 

@@ -1,5 +1,5 @@
 import type { JobId } from '../base/ids.ts';
-import { orderKey, type Ordered } from './lane.ts';
+import { orderKey, type Ordered } from './order-key.ts';
 import { SortedRun } from './sorted-run.ts';
 
 /**

@@ -3,7 +3,7 @@ import type { LiveJob, QueuedJob, UnfinishedJob, WaitingJob } from '../jobs/job.
 import { depthOf } from '../jobs/nesting.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { couldHold, demandsByResource } from '../matching/feasibility.ts';
-import { classKey } from '../queue/lane.ts';
+import { classKey } from '../queue/job-classes.ts';
 import { NO_USE, withOneMore } from '../queue/use.ts';
 import { subtract } from '../resources/resources.ts';
 import { roomInPools } from '../state/admission/capacity-for.ts';

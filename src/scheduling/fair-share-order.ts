@@ -3,8 +3,8 @@ import type { QueuedJob } from '../jobs/job.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import type { QueueSettings } from '../jobs/queue-settings.ts';
 import { type ClusterState, settingsOf } from '../state/tables/state.ts';
-import { HeadsInOrder } from '../queue/heads-in-order.ts';
-import type { JobClass } from '../queue/lane.ts';
+import type { JobClass } from '../queue/job-classes.ts';
+import { LaneOrder } from '../queue/lane-order.ts';
 import type { Owner } from '../queue/turn-order.ts';
 import { withOneLess, withOneMore } from '../queue/use.ts';
 import { type Holder, LimitsInRound } from './limits-in-round.ts';
@@ -33,9 +33,9 @@ export interface Turn {
 /**
  * Iterates over queued jobs in fair-share order: the highest priority first. Within a priority, the queue with the
  * smallest share for its weight; queues without settings count as one. Within it, the project with the smallest share
- * for its weight. With equal shares, the one that was served less so far, then the older submission. Jobs that are
- * served count immediately, and jobs that would exceed a limit are skipped. The queue must not change during the
- * iteration.
+ * for its weight. With equal shares, the one that was served less so far, then the older submission. Within a
+ * lane, `LaneOrder` decides. Jobs that are served count immediately, and jobs that would exceed a limit are skipped. The
+ * queue must not change during the iteration.
  */
 export class FairShareOrder {
   readonly #shared: QueueState;
@@ -60,8 +60,9 @@ export class FairShareOrder {
   next(): Turn | null {
     for (;;) {
       const lane = this.#shares.firstLane();
-      if (lane === null || lane.head === null) return null;
-      const { job, jobClass } = lane.head;
+      const head = lane === null ? null : orderOf(lane).next();
+      if (lane === null || head === null) return null;
+      const { job, jobClass } = head;
       const holder = this.#limits.inTheWay(job.plan, jobClass.demand);
       if (holder === null) return { job, jobClass, strategy: settingsOf(this.#shared, job.plan.queue).strategy };
       const share = this.#countHeld(lane, holder);
@@ -96,20 +97,20 @@ export class FairShareOrder {
 
   /** Counts the next job as placed. */
   serve(): void {
-    const { lane, heads, head } = this.#takeFirst();
+    const { lane, order, head } = this.#takeFirst();
     const { plan } = head.job;
     this.#limits.count(plan, plan.demand, withOneMore);
     this.#shares.count(lane, plan.demand);
-    heads.advance(head);
-    this.#moveOn(lane, heads);
+    order.serve();
+    this.#moveOn(lane, order);
   }
 
   /** Skips all jobs of the class for this round. */
   pass(): void {
-    const { lane, heads, head } = this.#takeFirst();
+    const { lane, order } = this.#takeFirst();
     this.passed += 1;
-    heads.drop(head);
-    this.#moveOn(lane, heads);
+    order.pass();
+    this.#moveOn(lane, order);
   }
 
   /** The strategy to place a job out of order; null: a limit or a paused queue prevents it. */
@@ -149,18 +150,22 @@ export class FairShareOrder {
     const lane = this.#shares.firstLane();
     assert(lane !== null, 'only the next job can be served or passed');
     this.#shares.takeOut(lane);
-    lane.heads ??= new HeadsInOrder(lane.before.lane.classes.values());
-    const { heads } = lane;
-    const head = heads.next();
-    assert(head !== null && head.job === lane.head?.job, 'a lane continues from its first job');
-    return { lane, heads, head };
+    const order = orderOf(lane);
+    const head = order.next();
+    assert(head !== null && head.key === lane.key, 'a lane continues from its first job');
+    return { lane, order, head };
   }
 
-  #moveOn(lane: OpenedLane, heads: HeadsInOrder): void {
-    const head = heads.next();
+  #moveOn(lane: OpenedLane, order: LaneOrder): void {
+    const head = order.next();
     lane.head = head;
     lane.priority = head?.job.plan.priority ?? 0;
     lane.key = head?.key ?? 0;
     this.#shares.putBack(lane);
   }
+}
+
+function orderOf(lane: OpenedLane): LaneOrder {
+  lane.order ??= new LaneOrder(lane.before.lane);
+  return lane.order;
 }

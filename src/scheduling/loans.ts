@@ -7,7 +7,7 @@ import type { JobPlan } from '../jobs/plan.ts';
 import { takesJobs } from '../matching/feasibility.ts';
 import { countNeighbour, isSuspect, meetsPrecautions, type Neighbours } from '../matching/precaution.ts';
 import { hasTimeFor } from '../matching/worker.ts';
-import { orderKey } from '../queue/lane.ts';
+import { orderKey } from '../queue/order-key.ts';
 import { pathOfShare } from '../queue/share-account.ts';
 import { dominantShare, NO_USE, type Use, withOneMore } from '../queue/use.ts';
 import { subtract } from '../resources/resources.ts';

@@ -8,7 +8,7 @@ import { nothingWaitsAhead } from '../state/placement/placement.ts';
 import { type Allocation, type ClusterState, settingsOf } from '../state/tables/state.ts';
 import { roomFor } from '../state/placement/claims.ts';
 import { hasRoom } from '../matching/feasibility.ts';
-import { classKey, type JobClass, orderKey } from '../queue/lane.ts';
+import { classKey, type JobClass } from '../queue/job-classes.ts';
 import { type LendPermit, lendPermits, lendProcessors } from './loans.ts';
 import type { LoadOf } from './measured-load.ts';
 import { admits, type Need, needOf } from './need.ts';
@@ -27,7 +27,7 @@ const MAX_CHECKS_ALONE = 50_000;
 const CLASS_CHECKS = 100;
 /** The cost of looking at one of many runners, which is seldom in the processor's cache. */
 const LOOK_CHECKS = 20;
-/** How many jobs after one whose timeout is too long for the free workers are tried in its place. */
+/** How many jobs beside one whose timeout is too long for the free workers are tried in its place. */
 const SHORTER_JOBS = 256;
 /** When not all classes could be considered in order, this many random ones are tried as well. */
 const SAMPLED_CLASSES = 8;
@@ -225,13 +225,16 @@ function placeOutOfTurn(round: Round): void {
   placeClaimants(round);
 }
 
-/** Lets later jobs of a class use workers that end before the timeout of the job that was passed. */
+/** Lets other jobs of a class use workers that end before the timeout of the job that was passed. */
 function placeShorter(round: Round, { job: passed, jobClass }: Turn): void {
   const { state, options, order, offers, commands } = round;
   const { project } = passed.plan;
   if (!offers.hasRoom(searchFor(needOf(state, jobClass, { project }), round))) return;
   let tooLongMs = passed.plan.timeoutMs ?? 0;
-  for (const job of jobClass.jobs.valuesFrom(orderKey(passed)).take(SHORTER_JOBS)) {
+  // Builds take turns, so the jobs that were placed need not be the first ones of the class.
+  const placed = new Set(commands.map(({ job }) => job));
+  const waiting = jobClass.jobs.values().filter(({ id }) => !placed.has(id));
+  for (const job of waiting.take(SHORTER_JOBS)) {
     if (commands.length >= options.limit || tooLongMs === 0 || job.plan.priority < passed.plan.priority) return;
     if ((job.plan.timeoutMs ?? 0) >= tooLongMs || job.claim !== undefined) continue;
     const strategy = order.strategyFor(job.plan, job.plan);

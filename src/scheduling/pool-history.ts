@@ -4,7 +4,7 @@ import { ISOLATION_PROBLEM_LABEL } from '../jobs/isolation.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import type { Edit, WaitingClass } from '../pools/decision.ts';
 import { type Machine, PROVEN_MS } from '../pools/machine.ts';
-import { classKey } from '../queue/lane.ts';
+import { classKey } from '../queue/job-classes.ts';
 import type { RunnerRecord } from '../state/tables/records.ts';
 import { type Allocation, type ClusterState, isLive } from '../state/tables/state.ts';
 

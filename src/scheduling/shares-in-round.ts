@@ -1,6 +1,7 @@
 import { assert } from '../base/errors.ts';
 import type { JobPlan } from '../jobs/plan.ts';
-import { type Head, type HeadsInOrder, MergedQueue } from '../queue/heads-in-order.ts';
+import { MergedQueue } from '../queue/heads-in-order.ts';
+import type { LaneOrder, NextInLane } from '../queue/lane-order.ts';
 import {
   compareTurns,
   type LaneTurn,
@@ -21,9 +22,9 @@ export interface OpenedLane extends Mutable<Rank> {
   readonly weight: number;
   use: Use;
   /** Null: no job is left. */
-  head: Pick<Head, 'job' | 'jobClass'> | null;
+  head: NextInLane | null;
   /** Created when the first job of the lane comes up: most lanes are not reached in a round. */
-  heads: HeadsInOrder | null;
+  order: LaneOrder | null;
 }
 
 /** The turn of a share after the decisions of this round. */
@@ -201,7 +202,7 @@ export class SharesInRound {
 
 function openLane(before: LaneTurn, above: OpenedShare): OpenedLane {
   const { priority, share, served, key, use, head } = before;
-  return { before, above, head, heads: null, priority, share, served, key, use, weight: 1 };
+  return { before, above, head, order: null, priority, share, served, key, use, weight: 1 };
 }
 
 function openShare(before: ShareTurn, above: OpenedShare | null): OpenedShare {

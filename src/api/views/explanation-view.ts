@@ -84,7 +84,7 @@ const queued = z.object({
   state: z.literal('queued'),
   deadlock,
   ahead: count.describe(
-    'Jobs that certainly run before it: those of higher priority, and older ones of its queue and project.',
+    'Jobs that certainly run before it: those of higher priority, and older ones of its queue and project, or of its build while builds take turns.',
   ),
   runners: count,
   able: count.describe('Runners that could run it if they were idle. 0: it cannot start on any known runner.'),

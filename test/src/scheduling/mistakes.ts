@@ -41,8 +41,8 @@ export const MISTAKES: readonly Mistake[] = [
     what: 'a job that does not fit blocks its whole lane',
     breaks: 'conservation',
     file: 'src/scheduling/fair-share-order.ts',
-    find: '    heads.drop(head);\n    this.#moveOn(lane, heads);',
-    replace: '    heads.drop(head);',
+    find: '    order.pass();\n    this.#moveOn(lane, order);',
+    replace: '    order.pass();',
   },
   {
     what: 'jobs are ordered by age alone',

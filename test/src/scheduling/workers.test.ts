@@ -7,7 +7,7 @@ import type { WorkerRunner } from '../../../src/matching/worker.ts';
 import { Deadlocks } from '../../../src/scheduling/deadlocks.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { needOf } from '../../../src/scheduling/need.ts';
-import { placeOne, scheduleRound } from '../../../src/scheduling/place.ts';
+import { placeOne, schedule, scheduleRound } from '../../../src/scheduling/place.ts';
 import { shortfallOf, shortfallsIn } from '../../../src/scheduling/shortfalls.ts';
 import { someRunnerCouldHold } from '../../../src/state/admission/planning.ts';
 import { apply } from '../../../src/state/apply.ts';
@@ -92,6 +92,15 @@ describe.each([3, 100])('with %i workers', (count) => {
     fleet.apply(...['1h', '11m', '10m'].map((timeout, n) => submit(n, { spec: { timeout } })), submit(3));
     fleet.schedule();
     expect([0, 1, 2, 3].map((n) => fleet.runnerOf(n) !== null)).toEqual([false, false, true, true]);
+  });
+
+  it('an action with a short timeout is placed once, whichever build has the turn', () => {
+    const fleet = new Fleet(count, () => ({ endsAt: START + 10 * MINUTE }));
+    const action = (n: number, invocation: string, timeout: string) =>
+      submit(n, { spec: { timeout, labels: { action: 'sha256:0/1', invocation } } });
+    fleet.apply(action(0, 'a', '5m'), action(1, 'a', '5m'), action(2, 'b', '1h'), action(3, 'b', '5m'));
+    const commands = schedule(fleet.state, { limit: 10, random: fleet.random });
+    expect(commands.map(({ job }) => job)).toEqual([0, 1, 3].map((n) => jobId(n)));
   });
 
   it('no worker gets more jobs than it has left, in a round or together with an end', () => {

@@ -3,6 +3,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import { type Digest, formatName, isEmptyBlob } from '../../../../src/content/cas/digest.ts';
+import { ACTION_LABEL, BUILD_LABEL } from '../../../../src/jobs/action-labels.ts';
 import { largeSpecSchema } from '../../../../src/jobs/check-spec.ts';
 import { expectIsolationFits } from '../../../../src/jobs/isolation.ts';
 import { DEFAULT_PRIORITY } from '../../../../src/jobs/plan.ts';
@@ -27,11 +28,6 @@ export interface ActionRequest {
   readonly priority: number;
   readonly metadata: RequestMetadata | null;
 }
-
-/**
- * The label of jobs that are actions. With the label `invocation`, `quorate job list --label invocation=…` lists a build.
- */
-export const ACTION_LABEL = 'action';
 
 /**
  * Maximum bytes of an action as a job spec in JSON. Linux usually starts no process with more than half of this in
@@ -143,7 +139,7 @@ function nameOf({ command, metadata }: ActionRequest): string {
 function labelsOf({ actionDigest, metadata }: ActionRequest): Readonly<Record<string, string>> {
   const all: Readonly<Record<string, string | undefined>> = {
     [ACTION_LABEL]: `${formatName(actionDigest)}/${actionDigest.size}`,
-    invocation: metadata?.toolInvocationId,
+    [BUILD_LABEL]: metadata?.toolInvocationId,
     target: metadata?.targetId,
     mnemonic: metadata?.actionMnemonic,
     tool: metadata?.toolDetails?.toolName,

@@ -5,6 +5,7 @@ import type { JobView } from '../../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { isJobId, type JobId } from '../../../../../src/base/ids.ts';
 import { type Digest, parseDigest } from '../../../../../src/content/cas/digest.ts';
+import { ACTION_LABEL } from '../../../../../src/jobs/action-labels.ts';
 import { isFinalState, type JobState } from '../../../../../src/jobs/job.ts';
 import { status, statusOf } from '../../../grpc/status.ts';
 import {
@@ -16,7 +17,6 @@ import {
   ExecutionStage_Value as Stage,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import type { OperationSchema } from '../../protocol/gen/google/longrunning/operations_pb.js';
-import { ACTION_LABEL } from '../../translation/action-spec.ts';
 import { toDigestMessage, toFunctionValue } from '../../translation/digests.ts';
 import { formatLogStream } from '../../translation/resource-name.ts';
 import { missingDetails, MissingInputs } from '../cas/missing-inputs.ts';
