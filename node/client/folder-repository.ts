@@ -47,13 +47,15 @@ async function isTracked(folder: string): Promise<boolean> {
 
 async function listWithGit(folder: string): Promise<readonly ScannedEntry[]> {
   const listed = await gitPaths(folder, ['ls-files', '-z', '--cached', '--others', '--exclude-standard']);
-  const found = new Set(listed.map((path) => path.replace(/\/$/, '')))
-    .values()
-    .flatMap((path) => describe(folder, path));
-  const all = [...found];
+  const paths = new Set(listed.map((path) => (path.endsWith('/') ? path.slice(0, -1) : path)));
+  // `join` would take as long as the system call for each entry.
+  const prefix = join(folder, '_').slice(0, -1);
+  const all = Array.from(paths, (path) => describe(prefix + path, path)).filter((entry) => entry !== null);
   // A link may have replaced a folder whose files git still lists.
   const links = new Set(all.filter(({ kind }) => kind === 'symlink').map(({ path }) => path));
-  const isBelowLink = (path: string): boolean => path !== '.' && (links.has(path) || isBelowLink(dirname(path)));
+  const folders = new Map([['.', false]]);
+  const isBelowLink = (path: string): boolean =>
+    folders.getOrInsertComputed(path, () => links.has(path) || isBelowLink(dirname(path)));
   const entries = all.filter(({ path }) => !isBelowLink(dirname(path)));
   for (const { kind, path } of all) {
     if (kind !== 'directory' || !existsSync(join(folder, path, '.git'))) continue;
@@ -62,13 +64,13 @@ async function listWithGit(folder: string): Promise<readonly ScannedEntry[]> {
   return entries;
 }
 
-/** Nothing for a file that was deleted. */
-function describe(folder: string, path: string): readonly ScannedEntry[] {
+/** Null for a file that was deleted. */
+function describe(source: string, path: string): ScannedEntry | null {
   try {
-    return [describeAt(join(folder, path), path)];
+    return describeAt(source, path);
   } catch (error) {
     const code = errorCode(error);
-    if (code === 'ENOENT' || code === 'ENOTDIR') return [];
+    if (code === 'ENOENT' || code === 'ENOTDIR') return null;
     throw error;
   }
 }

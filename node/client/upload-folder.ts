@@ -4,7 +4,8 @@ import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { CallOptions } from '../../src/client/http/calls.ts';
-import { type Digest, formatName } from '../../src/content/cas/digest.ts';
+import { type BlobName, type Digest, formatName, parseName } from '../../src/content/cas/digest.ts';
+import { decodeDirectory } from '../../src/content/cas/directory.ts';
 import { inBatches } from '../blobs/bytes/blob-batch.ts';
 import type { FolderFile, FolderTree } from '../blobs/trees/tree-of-folder.ts';
 
@@ -25,13 +26,31 @@ export interface SendOptions extends CallOptions {
   readonly onSent?: (sent: number, total: number) => void;
 }
 
+type Trees = Pick<FolderTree, 'files' | 'directories'>;
+
+interface EncodedFolder {
+  readonly digest: Digest;
+  readonly bytes: Uint8Array<ArrayBuffer>;
+}
+
+export interface MissingBlobs {
+  readonly files: readonly FolderFile[];
+  readonly directories: readonly EncodedFolder[];
+}
+
 /** Uploads the blobs of one or more trees that the cluster lacks. */
-export async function sendMissing(
+export async function sendMissing(client: QuorateClient, trees: Trees, options: SendOptions = {}): Promise<void> {
+  const { onSent: _, ...call } = options;
+  await sendBlobs(client, await findMissing(client, trees, call), options);
+}
+
+export async function sendBlobs(
   client: QuorateClient,
-  trees: Pick<FolderTree, 'files' | 'directories'>,
+  missing: MissingBlobs,
   { onSent = () => undefined, ...call }: SendOptions = {},
 ): Promise<void> {
-  const { files, directories } = await missingOf(client, trees, call);
+  const files = missing.files.map(fileUpload);
+  const directories = missing.directories.map(folderUpload);
   let sent = 0;
   if (files.length + directories.length > 0) onSent(sent, files.length + directories.length);
   const send = async (some: readonly Upload[]): Promise<void> => {
@@ -87,27 +106,61 @@ function changed(): Rejection {
   return new Rejection('hashMismatch', 'a file changed while it was being uploaded');
 }
 
-async function missingOf(
+/** Asks the cluster for every blob of the trees. */
+export async function findMissing(client: QuorateClient, trees: Trees, call: CallOptions): Promise<MissingBlobs> {
+  const digests = [...trees.files.values(), ...trees.directories.values()].map(({ digest }) => digest);
+  return selectBlobs(trees, await missingHashes(client, digests, call));
+}
+
+/**
+ * Asks only for the entries of the folders that the cluster lacks, so the requests grow with the change and not with
+ * the trees. The caller must let the cluster check that the trees are complete afterwards.
+ * @param roots as `sha256:…`
+ */
+export async function findMissingFromRoots(
   client: QuorateClient,
-  { files, directories }: Pick<FolderTree, 'files' | 'directories'>,
+  trees: Trees,
+  roots: readonly string[],
   call: CallOptions,
-) {
-  const digests = [...files.values(), ...directories.values()].map(({ digest }) => formatName(digest));
-  const missing = new Set<string>();
-  for (let from = 0; from < digests.length; from += NAMES_AT_ONCE) {
-    for (const name of await client.blobs.missing(digests.slice(from, from + NAMES_AT_ONCE), call)) missing.add(name);
+): Promise<MissingBlobs> {
+  const asked = new Set<string>();
+  const missing: string[][] = [];
+  let level: readonly BlobName[] = roots.map(parseName);
+  while (level.length > 0) {
+    const names = new Map(level.filter(({ hash }) => !asked.has(hash)).map((name) => [name.hash, name]));
+    for (const hash of names.keys()) asked.add(hash);
+    const hashes = await missingHashes(client, [...names.values()], call);
+    missing.push(hashes);
+    level = selectBlobs(trees, hashes).directories.flatMap(({ digest, bytes }) => {
+      const { files, directories } = decodeDirectory(bytes, digest.function);
+      return [...files, ...directories].map((entry) => entry.digest);
+    });
   }
-  const isMissing = ({ digest }: { readonly digest: Digest }): boolean => missing.has(formatName(digest));
+  // The deepest folders are sent first, so that an interrupted upload leaves few that are incomplete.
+  return selectBlobs(trees, missing.reverse().flat());
+}
+
+function selectBlobs({ files, directories }: Trees, hashes: readonly string[]): MissingBlobs {
   return {
-    files: [...files.values()].filter(isMissing).map(fileUpload),
-    directories: [...directories.values()].filter(isMissing).map(folderUpload),
+    files: hashes.flatMap((hash) => files.get(hash) ?? []),
+    directories: hashes.flatMap((hash) => directories.get(hash) ?? []),
   };
+}
+
+/** The hashes of those blobs that the cluster lacks, each once. */
+async function missingHashes(client: QuorateClient, blobs: readonly BlobName[], call: CallOptions): Promise<string[]> {
+  const missing = new Set<string>();
+  for (let from = 0; from < blobs.length; from += NAMES_AT_ONCE) {
+    const names = blobs.slice(from, from + NAMES_AT_ONCE).map(formatName);
+    for (const name of await client.blobs.missing(names, call)) missing.add(parseName(name).hash);
+  }
+  return [...missing];
 }
 
 function fileUpload({ digest, source, bytes }: FolderFile): Upload {
   return { digest, bytes: () => bytes ?? readFileSync(source), whole: () => openAsBlob(source) };
 }
 
-function folderUpload({ digest, bytes }: { readonly digest: Digest; readonly bytes: Uint8Array<ArrayBuffer> }): Upload {
+function folderUpload({ digest, bytes }: EncodedFolder): Upload {
   return { digest, bytes: () => bytes, whole: async () => new Blob([bytes]) };
 }

@@ -5,7 +5,7 @@ import { LENGTH_BYTES } from '../../src/client/resources/blobs-client.ts';
 import { type Digest, formatName } from '../../src/content/cas/digest.ts';
 import { BLOB_LIMITS } from '../blobs/bytes/limits.ts';
 import type { ScannedEntry } from '../blobs/trees/scan-folder.ts';
-import { type FileHolder, treeOf } from '../blobs/trees/tree-of-folder.ts';
+import { type FileHolder, type KnownDigests, treeOf } from '../blobs/trees/tree-of-folder.ts';
 import { putHeld, sendMissing } from './upload-folder.ts';
 
 /** Batches that are on their way while the next one is read. */
@@ -14,6 +14,7 @@ const SENT_AT_ONCE = 3;
 export interface UploadTreeOptions extends CallOptions {
   /** @param total null until all files are read */
   readonly onSent?: (sent: number, total: number | null) => void;
+  readonly known?: KnownDigests;
 }
 
 /**
@@ -25,7 +26,7 @@ export interface UploadTreeOptions extends CallOptions {
 export async function uploadTree(
   client: QuorateClient,
   scanned: AsyncIterable<ScannedEntry>,
-  { onSent = () => undefined, ...call }: UploadTreeOptions = {},
+  { onSent = () => undefined, known, ...call }: UploadTreeOptions = {},
 ): Promise<string> {
   let sent = 0;
   const holder = new SentBatches(async (files) => {
@@ -40,7 +41,7 @@ export async function uploadTree(
     await putHeld(client, lacking, call);
     onSent((sent += lacking.length), null);
   });
-  const { root, files, directories } = await treeOf(scanned, { holder }).catch(async (error: unknown) => {
+  const { root, files, directories } = await treeOf(scanned, { holder, known }).catch(async (error: unknown) => {
     await holder.settled();
     throw error;
   });

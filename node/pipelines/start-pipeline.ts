@@ -1,6 +1,7 @@
 import { hash, randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { assert, Rejection } from '../../src/base/errors.ts';
+import { FIRST_LEVEL, levelHas } from '../../src/base/features.ts';
 import { shorten } from '../../src/base/text.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { ApiError } from '../../src/client/http/client-error.ts';
@@ -8,13 +9,14 @@ import type { PipelineRequest } from '../../src/client/resources/pipelines-clien
 import { FOLDERS } from '../../src/gitlab/job/ci-job.ts';
 import { Variables } from '../../src/gitlab/job/variables.ts';
 import { retryRequest } from '../client/retry-request.ts';
-import { sendMissing } from '../client/upload-folder.ts';
 import { formatProblem, InvalidConfig, type Problem } from './config/problem.ts';
 import { isDaemonWarning } from './plan/daemon-warnings.ts';
 import { type Lookup, lookupIn } from './plan/job-checkout.ts';
 import type { Plan, PlanRequest } from './plan/plan.ts';
-import { buildJobTrees, type JobTrees } from './project/job-trees.ts';
+import { buildJobTrees, type JobTrees, type TreesRequest } from './project/job-trees.ts';
 import type { Project } from './project/open-project.ts';
+import { PackCatalog } from './project/packs/pack-catalog.ts';
+import { storeSources } from './project/store-sources.ts';
 import { isGenerated, planChild } from './run/child-pipeline.ts';
 import { type ActivePipeline, JobStarter } from './run/job-starter.ts';
 import { nullIfNeedsUpgrade } from './run/needs-upgrade.ts';
@@ -84,8 +86,14 @@ async function upload(
   { plan, played, settings, detached }: RunRequest,
   options: PipelineOptions,
 ): Promise<Uploaded> {
-  const uploaded = await uploadSources(client, source, plan, options);
-  const { submodules, variants, content, recorded } = uploaded;
+  await using cleanup = new AsyncDisposableStack();
+  const call = { signal: options.signal };
+  const catalog = new PackCatalog(client, settings.template.project, call);
+  // A member of version 0.4 does not report the level.
+  const canJoinIndex = async (): Promise<boolean> =>
+    levelHas((await client.call('GET /v1/tokens/self', call)).clusterLevel ?? FIRST_LEVEL, 'incrementalSources');
+  const { trees, recorded } = await prepareSources(cleanup, source, { plan, catalog, canJoinIndex }, options);
+  const { submodules, variants, content } = trees;
   const [sources, ...otherRoots] = new Set(variants.map(({ root }) => root));
   assert(sources !== undefined, 'a plan has a job');
   const concealed = concealPrivate(source.variables.files);
@@ -102,12 +110,17 @@ async function upload(
     checkouts: { submodules, variants },
     revision: shortHash([source.checkout.commit, content]),
   };
-  // The cluster chooses the project if the settings name none.
-  const [digest, { project }] = await Promise.all([
-    storeRecord(client, settings.template.project, record),
-    keep(client, settings.template.project, record.sources, 'tree'),
-  ]);
-  for (const root of otherRoots) await keep(client, project, root, 'tree');
+  const keepAll = async (): Promise<Pick<Uploaded, 'digest' | 'project'>> => {
+    // The cluster chooses the project if the settings name none.
+    const [digest, { project }] = await Promise.all([
+      storeRecord(client, settings.template.project, record),
+      keep(client, settings.template.project, sources, 'tree'),
+    ]);
+    for (const root of otherRoots) await keep(client, project, root, 'tree');
+    return { digest, project };
+  };
+  const { digest, project } = await storeSources(client, trees, keepAll, call);
+  for (const [key, packs] of trees.packs) await catalog.save(key, packs);
   return { record, digest, project, concealed };
 }
 
@@ -172,25 +185,23 @@ function shortHash(value: unknown): string {
 }
 
 /**
- * Uploads the project's folder in each form that a job of the pipeline or of its children requests.
+ * Builds the project's folder in each form that a job of the pipeline or of its children requests.
  * It also returns what these children read from elsewhere.
  */
-async function uploadSources(
-  client: QuorateClient,
+async function prepareSources(
+  cleanup: AsyncDisposableStack,
   source: Project,
-  plan: Plan,
-  { signal, onEvent }: PipelineOptions,
-): Promise<Pick<JobTrees, 'submodules' | 'variants' | 'content'> & { readonly recorded: RecordedSources }> {
-  await using cleanup = new AsyncDisposableStack();
+  { plan, ...cluster }: Pick<TreesRequest, 'catalog' | 'canJoinIndex'> & { readonly plan: Plan },
+  { onEvent }: PipelineOptions,
+): Promise<{ readonly trees: JobTrees; readonly recorded: RecordedSources }> {
   const { recorded, ...sources } = recordSources(source.request);
   const request = { ...source.request, ...sources };
   const ofChildren: Problem[] = [];
   const jobs = await Array.fromAsync(variablesOfJobs(request, { plan, variables: request.variables }, [], ofChildren));
-  const trees = await buildJobTrees(cleanup, source, { jobs, at: FOLDERS.project });
+  const trees = await buildJobTrees(cleanup, source, { jobs, at: FOLDERS.project, ...cluster });
   for (const message of new Set([...ofChildren.map(formatProblem), ...trees.warnings]))
     onEvent({ kind: 'warning', message });
-  await sendMissing(client, trees, { signal });
-  return { ...trees, recorded };
+  return { trees, recorded };
 }
 
 /**

@@ -13,6 +13,8 @@ export type ScannedEntry = { readonly path: string } & (
       readonly size: number;
       readonly executable: boolean;
       readonly mode: number | null;
+      /** It describes `source`, so an entry that gets another source must not keep it. */
+      readonly stamp?: FileStamp;
     }
   | { readonly kind: 'directory' }
   | { readonly kind: 'symlink'; readonly target: string }
@@ -20,11 +22,20 @@ export type ScannedEntry = { readonly path: string } & (
   | { readonly kind: 'other'; readonly what: string }
 );
 
+export type ScannedFile = Extract<ScannedEntry, { readonly kind: 'file' }>;
+
+/** What shows that a file has changed, besides its size. */
+export interface FileStamp {
+  readonly inode: number;
+  readonly mtimeMs: number;
+  readonly ctimeMs: number;
+}
+
 export interface ScanOptions {
   /** `git` skips `.git` and everything that the `.gitignore` files in the folder exclude. */
   readonly ignore?: 'nothing' | 'git';
-  /** Entries that are omitted with their contents, by their path in the folder. */
-  readonly skips?: (path: string) => boolean;
+  /** Entries that are omitted with their contents, by their path in the folder and its last part. */
+  readonly skips?: (path: string, name: string) => boolean;
   readonly signal?: AbortSignal;
 }
 
@@ -67,7 +78,7 @@ function* scan(
   const rules = options.ignore === 'git' ? withIgnoreFile(folder, path, above) : above;
   for (const entry of listByName(folder)) {
     const inner = path === '' ? entry.name : `${path}/${entry.name}`;
-    if (options.skips?.(inner) || (options.ignore === 'git' && isIgnored(inner, entry, rules))) continue;
+    if (options.skips?.(inner, entry.name) || (options.ignore === 'git' && isIgnored(inner, entry, rules))) continue;
     const found = describeAt(prefix + entry.name, inner);
     yield found;
     if (found.kind === 'directory') yield* scan(root, inner, options, rules);
@@ -90,9 +101,14 @@ export function describeAt(source: string, path: string, at = source): ScannedEn
   if (stats.isDirectory()) return { kind: 'directory', path };
   if (stats.isSymbolicLink()) return { kind: 'symlink', path, target: readlinkSync(at) };
   if (!stats.isFile()) return { kind: 'other', path, what: kindOf(stats) };
-  const mode = stats.mode & 0o777;
-  const executable = (mode & 0o100) !== 0;
-  return { kind: 'file', path, source, size: stats.size, executable, mode: PLAIN_MODES.includes(mode) ? null : mode };
+  const permissions = stats.mode & 0o777;
+  const executable = (permissions & 0o100) !== 0;
+  const mode = PLAIN_MODES.includes(permissions) ? null : permissions;
+  return { kind: 'file', path, source, size: stats.size, executable, mode, stamp: stampOf(stats) };
+}
+
+export function stampOf({ ino, mtimeMs, ctimeMs }: Stats): FileStamp {
+  return { inode: ino, mtimeMs, ctimeMs };
 }
 
 function kindOf(stats: Stats): string {

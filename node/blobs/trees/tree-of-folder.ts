@@ -9,7 +9,7 @@ import { invalid } from '../../../src/content/cas/directory.ts';
 import { type BuiltTree, buildTree, type TreeEntry } from '../../../src/content/cas/tree.ts';
 import { blobHash, digester } from '../bytes/blob-hash.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
-import type { ScannedEntry } from './scan-folder.ts';
+import type { ScannedEntry, ScannedFile } from './scan-folder.ts';
 
 export interface FolderFile {
   readonly digest: Digest;
@@ -19,12 +19,20 @@ export interface FolderFile {
   readonly bytes: Uint8Array | null;
 }
 
-export interface FolderTree extends BuiltTree {
+export interface HashedEntries {
   /** By hash; equal files share one entry. */
   readonly files: ReadonlyMap<string, FolderFile>;
   /** Total bytes of all files, with duplicates. */
   readonly bytes: number;
   readonly entries: readonly TreeEntry[];
+}
+
+export type FolderTree = BuiltTree & HashedEntries;
+
+/** Digests that are remembered, so that their files need not be read. */
+export interface KnownDigests {
+  ofFile(file: ScannedFile): Digest | undefined;
+  addFile(file: ScannedFile, digest: Digest): void;
 }
 
 export interface TreeOptions {
@@ -35,12 +43,13 @@ export interface TreeOptions {
   readonly holder?: FileHolder;
   /** Throws if the open file is not the one at this path on the disk. */
   readonly expectAt?: (file: number, source: string) => void;
-  /** Called for each file. It may return a digest that it remembers instead of calling `read`. */
-  readonly lookUp?: (source: string, read: () => Promise<Digest>) => Promise<Digest>;
+  readonly known?: KnownDigests | undefined;
+  /** Called for each file when its digest is known. It may throw to end the work. */
+  readonly onHashed?: () => void;
 }
 
 type KeptEntry = Exclude<ScannedEntry, { readonly kind: 'other' }>;
-type ScannedFile = Extract<ScannedEntry, { readonly kind: 'file' }>;
+type Scanned = AsyncIterable<ScannedEntry> | readonly ScannedEntry[];
 
 const KIB = 1024;
 /** Large files that are read concurrently. */
@@ -55,76 +64,86 @@ const FILE_COST_BYTES = 32 * KIB;
  * @throws Rejection `invalidTree` for an entry that a tree cannot contain, for a file that changes while it is read and
  *   for a hard link to one that `owner` may not read, `tooLarge` beyond the limits of trees
  */
-export async function treeOf(
-  scanned: AsyncIterable<ScannedEntry>,
-  { digestFunction: by = 'sha256', owner = null, holder = new HeldFiles(), expectAt, lookUp }: TreeOptions = {},
-): Promise<FolderTree> {
+export async function treeOf(scanned: Scanned, options: TreeOptions = {}): Promise<FolderTree> {
+  const hashed = await hashEntries(scanned, options);
+  return { ...buildTree(hashed.entries, await digester(options.digestFunction ?? 'sha256')), ...hashed };
+}
+
+/** Hashes the scanned files. The entries keep their order. @throws as `treeOf` */
+export async function hashEntries(scanned: Scanned, options: TreeOptions = {}): Promise<HashedEntries> {
+  const { digestFunction: by = 'sha256', owner = null, holder = new HeldFiles(), expectAt, known, onHashed } = options;
   const found = await collectEntries(scanned);
   const digestOf = await digester(by);
   const files = new Map<string, FolderFile>();
-  const digests = new Map<ScannedFile, Digest>();
+  /** By the position of the entry. */
+  const digests = Array.from<Digest | undefined>({ length: found.length });
   const checkOf =
     ({ path, source }: ScannedFile) =>
     (file: number): void => {
       expectAt?.(file, source);
       if (owner !== null) expectReadable(file, path, owner);
     };
-  const add = (file: ScannedFile, digest: Digest): void => {
+  /** @param bytes those of a small file that was just read */
+  const add = (at: number, { source }: ScannedFile, digest: Digest, bytes: Uint8Array | null): void => {
+    digests[at] = digest;
+    if (!files.has(digest.hash)) files.set(digest.hash, { digest, source, bytes: bytes && holder.keep(digest, bytes) });
+    onHashed?.();
+  };
+  const addRead = (at: number, file: ScannedFile, digest: Digest, bytes: Uint8Array | null): void => {
     if (digest.size !== file.size) throw invalid(`${file.path} changed while it was read`);
-    digests.set(file, digest);
-    if (!files.has(digest.hash)) files.set(digest.hash, { digest, source: file.source, bytes: null });
+    known?.addFile(file, digest);
+    add(at, file, digest, bytes);
   };
-  const readSmall = (file: ScannedFile): Digest => {
-    const bytes = readInto(holder.room(file.size + 1), file.source, checkOf(file));
-    const digest = digestOf(bytes);
-    if (!files.has(digest.hash))
-      files.set(digest.hash, { digest, source: file.source, bytes: holder.keep(digest, bytes) });
-    return digest;
-  };
-  const large: ScannedFile[] = [];
+
+  const large: { readonly at: number; readonly file: ScannedFile }[] = [];
   let work = 0;
-  for (const file of found) {
+  for (const [at, file] of found.entries()) {
     if (file.kind !== 'file') continue;
-    if (file.size > BLOB_LIMITS.shortBytes) large.push(file);
+    const remembered = known?.ofFile(file);
+    if (remembered !== undefined) add(at, file, remembered, null);
+    else if (file.size > BLOB_LIMITS.shortBytes) large.push({ at, file });
     else {
-      add(file, lookUp === undefined ? readSmall(file) : await lookUp(file.source, async () => readSmall(file)));
+      const bytes = readInto(holder.room(file.size + 1), file.source, checkOf(file));
+      addRead(at, file, digestOf(bytes), bytes);
       if ((work += file.size + FILE_COST_BYTES) < BYTES_PER_TURN) continue;
       work = 0;
       await holder.pause();
     }
   }
   const buffers: Buffer[] = [];
-  await forEachAtOnce(large, READS_AT_ONCE, async (file) => {
+  await forEachAtOnce(large, READS_AT_ONCE, async ({ at, file }) => {
     const buffer = buffers.pop() ?? Buffer.allocUnsafeSlow(CHUNK_BYTES);
-    const read = (): Promise<Digest> => digestOfFile(file.source, by, buffer, checkOf(file));
-    add(file, await (lookUp?.(file.source, read) ?? read()));
+    addRead(at, file, await digestOfFile(file.source, by, buffer, checkOf(file)), null);
     buffers.push(buffer);
   });
+
   let bytes = 0;
-  const entries = found.map((entry): TreeEntry => {
+  const entries = found.map((entry, at): TreeEntry => {
     if (entry.kind !== 'file') return entry;
     const { path, size, executable, mode } = entry;
-    const digest = digests.get(entry);
+    const digest = digests[at];
     assert(digest !== undefined, 'all files are hashed');
     bytes += size;
     return { kind: 'file', path, digest, executable, mode };
   });
-  return { ...buildTree(entries, digestOf), files, bytes, entries };
+  return { files, bytes, entries };
 }
 
 /**
  * Collects all entries before the first file is read: reading half a million files takes minutes, counting them
  * seconds.
  */
-async function collectEntries(scanned: AsyncIterable<ScannedEntry>): Promise<readonly KeptEntry[]> {
+async function collectEntries(scanned: Scanned): Promise<readonly KeptEntry[]> {
   const all: KeptEntry[] = [];
-  for await (const entry of scanned) {
+  const collect = (entry: ScannedEntry): void => {
     if (entry.kind === 'other') {
       throw invalid(`${entry.path} is ${entry.what}: a tree can contain only files, folders and symbolic links`);
     }
     if (all.length === LIMITS.treeEntries) throw tooMany();
     all.push(entry);
-  }
+  };
+  if (Symbol.asyncIterator in scanned) for await (const entry of scanned) collect(entry);
+  else for (const entry of scanned) collect(entry);
   return all;
 }
 

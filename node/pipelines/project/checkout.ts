@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
+import type { DigestCache } from '../../client/digest-cache.ts';
 import { folderRepository } from '../../client/folder-repository.ts';
 import { askGit, git, parseRemote, type Remote } from '../../client/git.ts';
 import { UsageError } from '../../client/usage-error.ts';
@@ -60,11 +61,12 @@ export class Checkout implements AsyncDisposable {
   }
 
   /** The files as a runner would write them, with an empty folder for each submodule. */
-  async contents(): Promise<Contents> {
+  async contents(digests: DigestCache): Promise<Contents> {
     const snapshot = await this.snapshot();
-    if (snapshot === null) return { entries: await folderRepository(this.folder).entries(), warnings: [] };
+    if (snapshot === null)
+      return { entries: await folderRepository(this.folder).entries(), warnings: [], known: digests };
     if (await this.isPartial()) await this.#fetchMissingFiles();
-    return snapshot.checkOut(this.#cleanup);
+    return snapshot.checkOut(this.#cleanup, digests);
   }
 
   /** Whether the files differ from those of the commit. */

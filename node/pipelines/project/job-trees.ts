@@ -1,12 +1,13 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join, posix, relative, resolve } from 'node:path';
-import { Readable } from 'node:stream';
-import { formatName } from '../../../src/content/cas/digest.ts';
+import { assert } from '../../../src/base/errors.ts';
+import { type Digest, formatName } from '../../../src/content/cas/digest.ts';
 import { buildTree, type TreeEntry } from '../../../src/content/cas/tree.ts';
 import { digester } from '../../blobs/bytes/blob-hash.ts';
 import { describeAt } from '../../blobs/trees/scan-folder.ts';
-import { type FolderFile, type FolderTree, treeOf } from '../../blobs/trees/tree-of-folder.ts';
+import { type FolderFile, type FolderTree, hashEntries } from '../../blobs/trees/tree-of-folder.ts';
+import { DigestCache } from '../../client/digest-cache.ts';
 import {
   type Checkouts,
   type CheckoutVariant,
@@ -21,16 +22,32 @@ import { Checkout } from './checkout.ts';
 import type { Values } from './event-variables.ts';
 import { historyOf, type HistoryRequest } from './history.ts';
 import type { Project } from './open-project.ts';
+import type { StoredPack } from './packs/pack-catalog.ts';
+import type { PackedHistory } from './packs/pack-history.ts';
 import { type Contents, temporaryFolder } from './scratch.ts';
 import type { Gitlink } from './snapshot.ts';
 
+/** `files` lacks the git packs that the cluster has from earlier pipelines. */
 export interface JobTrees extends Checkouts, Pick<FolderTree, 'files' | 'directories'> {
   /** The files of the project and of all submodules, without the history. */
   readonly content: readonly TreeEntry[];
   readonly warnings: readonly string[];
+  /** What the catalog should list once the trees are stored, by the key of each list. */
+  readonly packs: ReadonlyMap<string, readonly StoredPack[]>;
+  /** Creates those of the files that do not exist yet. @param files the `source` of each */
+  write(files: readonly string[]): Promise<void>;
 }
 
-type Source = Pick<Project, 'checkout' | 'event' | 'privateFiles'>;
+export interface TreesRequest {
+  readonly jobs: readonly Lookup[];
+  /** The path of the project in each tree. */
+  readonly at: string;
+  readonly catalog: HistoryRequest['catalog'];
+  /** Tells whether the scripts of jobs join the parts of the project's index. */
+  readonly canJoinIndex: () => Promise<boolean>;
+}
+
+type Source = Pick<Project, 'checkout' | 'event' | 'privateFiles' | 'env'>;
 
 /** Paths are relative to the project. */
 type Submodule = {
@@ -49,24 +66,26 @@ type Available = Extract<Submodule, { readonly gitFolder: string }>;
 /**
  * Builds the project's folder in each form that the jobs request. The trees share their files.
  * @param cleanup removes the files, which must exist until they are uploaded
- * @param at the path of the project in each tree
  */
 export async function buildJobTrees(
   cleanup: AsyncDisposableStack,
   source: Source,
-  { jobs, at }: { readonly jobs: readonly Lookup[]; readonly at: string },
+  request: TreesRequest,
 ): Promise<JobTrees> {
   const found = await findSubmodules(cleanup, source.checkout);
   const available = found.filter((one) => one.checkout !== null);
   const submodules = found.filter(({ isSkipped }) => !isSkipped).map(toSubmoduleInfo);
-  const parts = new Parts(cleanup, source, at);
+  const { env, checkout } = source;
+  const digests = await DigestCache.open({ env, use: 'pipeline', folder: checkout.folder, now: Date.now() });
+  const parts = new Parts(cleanup, source, digests, request);
   const own = await parts.filesOfProject();
   const inner = new Map<string, readonly TreeEntry[]>();
   for (const one of available) if (!one.isSkipped) inner.set(one.path, await parts.filesOfSubmodule(one));
+  await digests.save();
   const digestOf = await digester('sha256');
   const variants: CheckoutVariant[] = [];
   const directories: FolderTree['directories'][] = [];
-  for (const { paths, ...depths } of requestedVariants(jobs, submodules)) {
+  for (const { paths, ...depths } of requestedVariants(request.jobs, submodules)) {
     const history = await parts.history(depths, available);
     const tree = buildTree([...own, ...paths.flatMap((path) => inner.get(path) ?? []), ...history], digestOf);
     variants.push({ ...depths, submodules: paths, root: formatName(tree.root) });
@@ -79,6 +98,8 @@ export async function buildJobTrees(
     directories: new Map(directories.flatMap((some) => [...some])),
     content: [own, ...inner.values()].flat(),
     warnings: [...submodules.flatMap(({ problem }) => problem ?? []), ...parts.warnings],
+    packs: parts.packs,
+    write: (files) => parts.write(files),
   };
 }
 
@@ -122,37 +143,43 @@ function fetchedRefs(
 class Parts {
   readonly files = new Map<string, FolderFile>();
   readonly warnings = new Set<string>();
+  readonly packs = new Map<string, readonly StoredPack[]>();
   readonly #cleanup: AsyncDisposableStack;
   readonly #source: Source;
-  readonly #at: string;
+  readonly #digests: DigestCache;
+  readonly #request: TreesRequest;
+  readonly #hashed: Contents[] = [];
   readonly #private: readonly string[];
   readonly #histories = new Map<string, Promise<readonly TreeEntry[]>>();
 
-  constructor(cleanup: AsyncDisposableStack, source: Source, at: string) {
+  constructor(cleanup: AsyncDisposableStack, source: Source, digests: DigestCache, request: TreesRequest) {
     this.#cleanup = cleanup;
     this.#source = source;
-    this.#at = at;
+    this.#digests = digests;
+    this.#request = request;
     const { folder } = source.checkout;
     this.#private = source.privateFiles
       .filter(existsSync)
-      .map((file) => posix.join(at, relative(folder, realpathSync(file))));
+      .map((file) => posix.join(request.at, relative(folder, realpathSync(file))));
   }
 
   async filesOfProject(): Promise<readonly TreeEntry[]> {
-    return [{ kind: 'directory', path: this.#at }, ...(await this.#hash('', await this.#source.checkout.contents()))];
+    const contents = await this.#source.checkout.contents(this.#digests);
+    return [{ kind: 'directory', path: this.#request.at }, ...(await this.#hash('', contents))];
   }
 
   async filesOfSubmodule({ checkout, path, gitFolder }: Available): Promise<readonly TreeEntry[]> {
     const link = join(await temporaryFolder(this.#cleanup), 'link');
     await writeFile(link, `gitdir: ${posix.relative(`/${path}`, `/${gitFolder}`)}\n`);
-    const { entries, warnings } = await checkout.contents();
-    return this.#hash(path, { entries: [...entries, describeAt(link, '.git')], warnings });
+    const contents = await checkout.contents(this.#digests);
+    return this.#hash(path, { ...contents, entries: [...contents.entries, describeAt(link, '.git')] });
   }
 
   /** It has all submodules, so that `git submodule update` in a script needs no server. */
   async history({ depth, submoduleDepth }: Depths, submodules: readonly Available[]): Promise<readonly TreeEntry[]> {
     const { checkout, event } = this.#source;
-    const all = [await this.#gitFolder('.git', checkout, { depth, refs: fetchedRefs(event, depth) })];
+    const { canJoinIndex } = this.#request;
+    const all = [await this.#gitFolder('.git', checkout, { depth, refs: fetchedRefs(event, depth), canJoinIndex })];
     for (const one of submodules) {
       const workTree = posix.relative(`/${one.gitFolder}`, `/${one.path}`);
       all.push(await this.#gitFolder(one.gitFolder, one.checkout, { depth: submoduleDepth, refs: [], workTree }));
@@ -160,19 +187,67 @@ class Parts {
     return all.flat();
   }
 
-  #gitFolder(path: string, checkout: Checkout, request: HistoryRequest): Promise<readonly TreeEntry[]> {
-    return this.#histories.getOrInsertComputed(`${request.depth} ${path}`, async () =>
-      this.#hash(path, await historyOf(this.#cleanup, checkout, request)),
-    );
+  async write(files: readonly string[]): Promise<void> {
+    for (const contents of this.#hashed) await contents.write?.(files);
   }
 
-  async #hash(folder: string, { entries, warnings }: Contents): Promise<readonly TreeEntry[]> {
-    const placed = entries.map((entry) => ({ ...entry, path: posix.join(this.#at, folder, entry.path) }));
-    const tree = await treeOf(Readable.from(placed.filter(({ path }) => !this.#private.includes(path))));
-    for (const [hash, file] of tree.files) this.files.set(hash, file);
-    for (const warning of warnings) this.warnings.add(warning);
-    return tree.entries;
+  #gitFolder(
+    path: string,
+    checkout: Checkout,
+    request: Omit<HistoryRequest, 'catalog' | 'key'>,
+  ): Promise<readonly TreeEntry[]> {
+    const { at, catalog } = this.#request;
+    const key = JSON.stringify([this.#source.event['CI_PROJECT_PATH'], path, request.depth]);
+    return this.#histories.getOrInsertComputed(key, async () => {
+      const history = await historyOf(this.#cleanup, checkout, { ...request, catalog, key });
+      const entries = await this.#hash(path, history);
+      if (history.packs === null) return entries;
+      const folder = posix.join(at, path, 'objects/pack');
+      this.packs.set(key, packsToList(history.packs, entries, folder));
+      return [...entries, ...history.packs.reused.flatMap((pack) => entriesOfPack(pack, folder))];
+    });
   }
+
+  async #hash(folder: string, contents: Contents): Promise<readonly TreeEntry[]> {
+    const { entries, warnings, known } = contents;
+    const prefix = posix.join(this.#request.at, folder);
+    const placed = entries
+      .map((entry) => ({ ...entry, path: `${prefix}/${entry.path}` }))
+      .filter(({ path }) => !this.#private.includes(path));
+    const hashed = await hashEntries(placed, { known });
+    for (const [hash, file] of hashed.files) this.files.set(hash, file);
+    for (const warning of warnings) this.warnings.add(warning);
+    this.#hashed.push(contents);
+    return hashed.entries;
+  }
+}
+
+/** @param folder the path of the written packs among the entries */
+function packsToList(packs: PackedHistory, entries: readonly TreeEntry[], folder: string): readonly StoredPack[] {
+  const digestAt = (path: string): StoredPack['pack'] => {
+    const entry = entries.find((one) => one.path === path);
+    assert(entry?.kind === 'file', 'a written pack has both its files');
+    return { ...entry.digest, function: 'sha256' };
+  };
+  const written = packs.written.map(({ name, tips }) => ({
+    name,
+    tips,
+    pack: digestAt(`${folder}/pack-${name}.pack`),
+    index: digestAt(`${folder}/pack-${name}.idx`),
+  }));
+  const others = packs.others.filter((other) => !written.some(({ name }) => name === other.name));
+  return [...packs.reused, ...written, ...others];
+}
+
+function entriesOfPack({ name, pack, index }: StoredPack, folder: string): readonly TreeEntry[] {
+  const file = (path: string, digest: Digest): TreeEntry => ({
+    kind: 'file',
+    path,
+    digest,
+    executable: false,
+    mode: null,
+  });
+  return [file(`${folder}/pack-${name}.pack`, pack), file(`${folder}/pack-${name}.idx`, index)];
 }
 
 /** All submodules of a project, each before those that it contains. Nothing is fetched from their servers. */

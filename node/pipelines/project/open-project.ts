@@ -58,9 +58,11 @@ export interface Project extends AsyncDisposable {
   readonly withheld: readonly string[];
   /** The paths of the files that must not be uploaded, because private variables were read from them. */
   readonly privateFiles: readonly string[];
+  /** The environment of the command. */
+  readonly env: NodeJS.ProcessEnv;
 }
 
-/** @param env provides TMPDIR and the proxy variables for includes @throws UsageError */
+/** @param env provides TMPDIR, the user's cache folder, and the proxy variables for includes @throws UsageError */
 export async function openProject(settings: ProjectSettings, env: NodeJS.ProcessEnv): Promise<Project> {
   const { storedVariables = [], variablesFiles = [], variables: given = [], inputs = {} } = settings;
   await using cleanup = new AsyncDisposableStack();
@@ -102,6 +104,7 @@ export async function openProject(settings: ProjectSettings, env: NodeJS.Process
     variables: { files, secrets },
     withheld: withheld.map(({ key }) => key),
     privateFiles: hasPrivate ? variablesFiles.map((file) => file.path) : [],
+    env,
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
 }

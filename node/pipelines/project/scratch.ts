@@ -1,13 +1,18 @@
-import { mkdtempDisposable } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
+import type { KnownDigests } from '../../blobs/trees/tree-of-folder.ts';
 import { git } from '../../client/git.ts';
 
 /** Files for jobs, and how they differ from those that GitLab would give them. */
 export interface Contents {
   readonly entries: readonly ScannedEntry[];
   readonly warnings: readonly string[];
+  /** A file whose digest it knows may not exist until `write` is called for it. */
+  readonly known?: KnownDigests;
+  /** @param files paths on the disk. Those of other contents are ignored */
+  readonly write?: (files: readonly string[]) => Promise<void>;
 }
 
 export async function temporaryFolder(cleanup: AsyncDisposableStack): Promise<string> {
@@ -34,6 +39,12 @@ export async function emptyRepository(cleanup: AsyncDisposableStack, id: string)
   const folder = await temporaryFolder(cleanup);
   await plainGit(folder, ['init', '--quiet', '--template=', `--object-format=${id.length > 40 ? 'sha256' : 'sha1'}`]);
   return folder;
+}
+
+/** Lets git find the objects of the second folder as if they were in the first. */
+export async function borrowObjects(objects: string, lender: string): Promise<void> {
+  await mkdir(join(objects, 'info'), { recursive: true });
+  await writeFile(join(objects, 'info/alternates'), `${lender}\n`);
 }
 
 /** The entries of a folder that git has written. Their modes do not depend on the umask. */

@@ -1,11 +1,12 @@
-import { existsSync, readFileSync, statSync } from 'node:fs';
-import { copyFile, mkdir, stat, utimes, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { copyFile, stat, utimes, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { errorMessage } from '../../../src/base/errors.ts';
-import type { ScannedEntry } from '../../blobs/trees/scan-folder.ts';
+import type { DigestCache } from '../../client/digest-cache.ts';
 import { askGit, git } from '../../client/git.ts';
 import type { Repository } from '../config/config.ts';
-import { type Contents, emptyRepository, plainGit, scanWritten, temporaryFolder } from './scratch.ts';
+import { checkOutFiles, type GitEntry } from './check-out-files.ts';
+import { borrowObjects, type Contents, emptyRepository, plainGit, temporaryFolder } from './scratch.ts';
 
 /** The commit that a tree has in the place of a submodule. */
 export interface Gitlink {
@@ -33,15 +34,13 @@ const ADD_SETTINGS = [
 /** How git fails outside of a repository, and how its start fails if it is not installed. */
 const NO_REPOSITORY = /not a git repository|spawn git ENOENT/;
 
-/** The limit in the specification of Git LFS. */
-const LFS_POINTER_BYTES = 1024;
-const LFS_POINTER = /^version \S+\n(?:.+\n)*?oid sha256:([\da-f]{64})\nsize (\d+)\n/;
+const LISTED_ENTRY = /(\d+) (\w+) (\w+)\t([^\0]+)\0/g;
 
 /** A tree of git: that of a commit, or the one that committing a working copy would give. */
 export class Snapshot implements Repository {
   readonly tree: string;
   readonly #location: Location;
-  #listed: Promise<readonly { readonly type: string; readonly id: string; readonly path: string }[]> | undefined;
+  #listed: Promise<readonly GitEntry[]> | undefined;
 
   private constructor(location: Location, tree: string) {
     this.#location = location;
@@ -113,25 +112,18 @@ export class Snapshot implements Repository {
     return (await this.#git([...diff, commit, this.tree])).toString().split('\0').slice(0, -1);
   }
 
-  /** Writes the files as a new clone has them: only the `.gitattributes` of the tree convert them. */
-  async checkOut(cleanup: AsyncDisposableStack): Promise<Contents> {
-    const [repository, files] = await Promise.all([emptyRepository(cleanup, this.tree), temporaryFolder(cleanup)]);
+  /** The files as a new clone has them. */
+  async checkOut(cleanup: AsyncDisposableStack, digests: DigestCache): Promise<Contents> {
+    const [repository, listed] = await Promise.all([emptyRepository(cleanup, this.tree), this.#list()]);
     await borrowObjects(join(repository, '.git/objects'), this.#location.objects);
-    await plainGit(repository, [`--work-tree=${files}`, 'read-tree', '--reset', '-u', this.tree]);
-    const written = await scanWritten(files);
-    const found = await withLfsFiles(written, this.#location.folder, repository);
-    return {
-      entries: found.entries.filter(({ kind }) => kind !== 'other'),
-      warnings: [
-        ...found.warnings,
-        ...written.flatMap((entry) => (entry.kind === 'other' ? `jobs lack ${entry.path}: it is ${entry.what}` : [])),
-      ],
-    };
+    await plainGit(repository, ['read-tree', this.tree]);
+    return await checkOutFiles(cleanup, { source: this.#location.folder, repository, listed, digests });
   }
 
-  #list() {
+  #list(): Promise<readonly GitEntry[]> {
     return (this.#listed ??= this.#git(['ls-tree', '-r', '-z', '--full-tree', this.tree]).then((output) =>
-      Array.from(output.toString().matchAll(/\d+ (\w+) (\w+)\t([^\0]+)\0/g), ([, type = '', id = '', path = '']) => ({
+      Array.from(output.toString().matchAll(LISTED_ENTRY), ([, mode = '', type = '', id = '', path = '']) => ({
+        mode,
         type,
         id,
         path,
@@ -155,44 +147,4 @@ async function copyIndex(from: string, to: string): Promise<void> {
   const seconds = Math.floor((await stat(from)).mtimeMs / 1000);
   await copyFile(from, to);
   await utimes(to, seconds, seconds);
-}
-
-async function borrowObjects(objects: string, lender: string): Promise<void> {
-  await mkdir(join(objects, 'info'), { recursive: true });
-  await writeFile(join(objects, 'info/alternates'), `${lender}\n`);
-}
-
-/**
- * Replaces the pointers of Git LFS by their contents, as `git lfs pull` does on a runner.
- * @param source the user's repository, which has the contents
- * @param repository the one whose index has the files
- */
-async function withLfsFiles(entries: readonly ScannedEntry[], source: string, repository: string): Promise<Contents> {
-  const listed = await plainGit(repository, ['ls-files', '-z', ':(attr:filter=lfs)']);
-  if (listed.length === 0) return { entries, warnings: [] };
-  const paths = new Set(listed.toString().split('\0'));
-  const store = await findLfsStore(source);
-  const missing: string[] = [];
-  const replaced = entries.map((entry) => {
-    if (entry.kind !== 'file' || entry.size >= LFS_POINTER_BYTES || !paths.has(entry.path)) return entry;
-    const [, id, size] = LFS_POINTER.exec(readFileSync(entry.source, 'utf8')) ?? [];
-    if (id === undefined) return entry;
-    const file = join(store, 'objects', id.slice(0, 2), id.slice(2, 4), id);
-    if (statSync(file, { throwIfNoEntry: false })?.size === Number(size)) {
-      return { ...entry, source: file, size: Number(size) };
-    }
-    missing.push(entry.path);
-    return entry;
-  });
-  const others = missing.length > 1 ? ` and ${missing.length - 1} more` : '';
-  const warning = `jobs get only the LFS pointer of ${missing[0]}${others}; run git lfs fetch`;
-  return { entries: replaced, warnings: missing.length > 0 ? [warning] : [] };
-}
-
-async function findLfsStore(folder: string): Promise<string> {
-  const [common, storage] = await Promise.all([
-    askGit(folder, ['rev-parse', '--git-common-dir']),
-    askGit(folder, ['config', 'lfs.storage']),
-  ]);
-  return resolve(folder, common ?? '.git', storage ?? 'lfs');
 }

@@ -8,7 +8,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import { putBlob, readBlob } from '../../client/stored-content.ts';
-import { projectCache } from '../project/project-cache.ts';
+import { userCache } from '../../client/user-cache.ts';
 import { FORMAT } from './segment.ts';
 
 /** The segments of all branches of one suite. A name is written only once, and expires after `testHistoryTtlMs`. */
@@ -60,7 +60,7 @@ export function clusterStore(client: QuorateClient, suite: string, project: stri
 
 /** In the cache folder of the user. */
 export function localStore(env: NodeJS.ProcessEnv, suite: string): SegmentStore {
-  const folder = join(projectCache(env, SPACE), FORMAT, shortHash(suite));
+  const folder = join(userCache(env, SPACE), FORMAT, shortHash(suite));
   const remove = (name: string): Promise<void> => rm(join(folder, name), { force: true });
   return {
     list: async () => (await listFiles(folder)).filter((file) => !file.name.endsWith(UNFINISHED) && !hasExpired(file)),

@@ -8,7 +8,8 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
 import { askGit, git } from '../../client/git.ts';
-import { openCacheEntry, projectCache, trimProjectCache, UNUSED_MS } from './project-cache.ts';
+import { userCache } from '../../client/user-cache.ts';
+import { openCacheEntry, trimProjectCache, UNUSED_MS } from './project-cache.ts';
 
 export interface HistoryRequest {
   /** The top of a working copy, which may be a worktree or a submodule. */
@@ -132,6 +133,6 @@ async function filterFor({ folder, objects }: HistoryRequest): Promise<readonly 
 async function openPackCache({ folder, scratch, env }: HistoryRequest, filter: readonly string[]): Promise<string> {
   const shallow = await readFile(join(scratch, 'shallow'), 'utf8').catch(() => '');
   const key = [folder, filter, shallow, Math.floor(Date.now() / LIMITS.testDependenciesTtlMs)];
-  const cache = join(projectCache(env, 'test-git'), hash('sha256', JSON.stringify(key)).slice(0, 24));
+  const cache = join(userCache(env, 'test-git'), hash('sha256', JSON.stringify(key)).slice(0, 24));
   return await openCacheEntry(cache).catch(() => scratch);
 }

@@ -1,9 +1,9 @@
 import { accessSync, constants, type Dirent, existsSync, readdirSync, readFileSync } from 'node:fs';
-import { basename, dirname, join, relative, resolve } from 'node:path';
+import { basename, join, relative, resolve } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { describeAt, type ScannedEntry } from '../../blobs/trees/scan-folder.ts';
 import { UsageError } from '../../client/usage-error.ts';
-import { foldersFrom, isWithin, realPathOf } from './places.ts';
+import { isWithin, realPathOf } from './places.ts';
 
 /** What git ignores in a project. Paths are relative to its root. */
 
@@ -37,12 +37,20 @@ const SETTINGS_BYTES = 64 * 1024;
 
 /** The topmost files and folders that `sources` lack, without the state of tools. */
 export function findIgnored(root: string, sources: readonly ScannedEntry[]): readonly string[] {
-  const folders = new Set(['', ...new Set(sources.map(({ path }) => dirname(path))).values().flatMap(foldersFrom)]);
-  folders.delete('.');
-  const known = new Set(sources.map(({ path }) => path)).union(folders);
-  return [...folders]
-    .flatMap((folder) => listFolder(join(root, folder)).map(({ name }) => join(folder, name)))
-    .filter((path) => !known.has(path) && !TOOL_STATE.test(basename(path)));
+  // The names of the sources and of the folders above them, by the path of their folder.
+  const known = new Map([['', new Set<string>()]]);
+  const add = (path: string): void => {
+    const slash = path.lastIndexOf('/');
+    const folder = path.slice(0, Math.max(slash, 0));
+    if (!known.has(folder)) add(folder);
+    known.getOrInsertComputed(folder, () => new Set()).add(path.slice(slash + 1));
+  };
+  for (const { path } of sources) add(path);
+  return [...known].flatMap(([folder, names]) =>
+    listFolder(join(root, folder))
+      .filter(({ name }) => !names.has(name) && !TOOL_STATE.test(name))
+      .map(({ name }) => join(folder, name)),
+  );
 }
 
 /** A path and what can be read below it, without the state of tools. @param source where it really is */

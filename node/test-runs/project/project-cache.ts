@@ -1,29 +1,16 @@
 import { hash, randomUUID } from 'node:crypto';
 import { chmodSync, constants, copyFileSync, lstatSync, renameSync, type Stats, utimesSync } from 'node:fs';
 import { mkdir, readdir, rm, stat, utimes } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { trimUserCache, userCache } from '../../client/user-cache.ts';
 
 /** A run may still need what was used more recently. */
 export const UNUSED_MS = 60 * 60 * 1000;
 
-/** A folder in the user's cache, with one entry for each project. */
-export function projectCache(env: NodeJS.ProcessEnv, name: string): string {
-  return join(env['XDG_CACHE_HOME'] || join(env['HOME'] || homedir(), '.cache'), 'quorate', name);
-}
-
 /** Removes the entries that have expired, and the oldest ones beyond `testCachedProjects`. */
-export async function trimProjectCache(folder: string, ttlMs: number): Promise<void> {
-  const entries = await Array.fromAsync(await readdir(folder), async (name) => {
-    const path = join(folder, name);
-    // Another run may have removed it.
-    const stats = await stat(path).catch(() => null);
-    return stats === null ? [] : [{ path, ageMs: Date.now() - stats.mtimeMs }];
-  });
-  const newestFirst = entries.flat().toSorted((a, b) => a.ageMs - b.ageMs);
-  for (const [at, { path, ageMs }] of newestFirst.entries())
-    if (ageMs > (at < LIMITS.testCachedProjects ? ttlMs : UNUSED_MS)) await rm(path, { recursive: true, force: true });
+export function trimProjectCache(folder: string, ttlMs: number): Promise<void> {
+  return trimUserCache(folder, { entries: LIMITS.testCachedProjects, ttlMs, inUseMs: UNUSED_MS });
 }
 
 /** Creates the folder of a project in a cache, marks it as used, and trims the others. */
@@ -48,7 +35,7 @@ export class DependencyStore {
 
   /** It stays in the user's cache for later runs if the workers' folder, `temporary`, is on the same file system. */
   static async open(root: string, env: NodeJS.ProcessEnv, temporary: string): Promise<DependencyStore> {
-    const own = join(projectCache(env, 'test-dependencies'), hash('sha256', root).slice(0, 32));
+    const own = join(userCache(env, 'test-dependencies'), hash('sha256', root).slice(0, 32));
     const cached = await openCacheEntry(own).catch(() => null);
     const canLink = cached !== null && (await stat(cached)).dev === (await stat(temporary)).dev;
     const folder = canLink ? cached : join(temporary, 'dependencies');

@@ -1,5 +1,4 @@
 import { hash } from 'node:crypto';
-import { lstatSync } from 'node:fs';
 import { quote } from '../../../src/base/text.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import { longestFirst } from './places.ts';
@@ -88,9 +87,9 @@ export function timesScript(
 ): string {
   const ageOf = (path: string): number => (prepare !== undefined && ignored.has(path) ? PREPARED_AGE_MS : 0);
   const newestFirst = sources
-    .flatMap((entry) => (entry.kind === 'file' ? { path: entry.path, stats: lstatSync(entry.source) } : []))
+    .filter((entry) => entry.kind === 'file')
     .filter(({ path }) => !/(?:^|\/)(?:node_modules|site-packages)\//.test(path))
-    .map(({ path, stats: { mtimeMs, ctimeMs } }) => ({ path, ms: mtimeMs - ageOf(path), ctimeMs }))
+    .map(({ path, stamp }) => ({ path, ms: (stamp?.mtimeMs ?? 0) - ageOf(path), ctimeMs: stamp?.ctimeMs }))
     .toSorted((a, b) => b.ms - a.ms);
   const words: string[] = [];
   // Go's index trusts the size and time of a file, so each state of the sources gets other times, up to 9 years earlier.

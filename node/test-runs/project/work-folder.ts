@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { mkdtemp, writeFile } from 'node:fs/promises';
-import { basename, dirname, isAbsolute, join, relative } from 'node:path';
+import { dirname, isAbsolute, join, relative } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { describeAt, type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
 import type { TestRunListener } from '../results/run-report.ts';
@@ -37,7 +37,8 @@ export async function listWorkFolder(request: WorkFolderRequest, scratch: string
   const inCopy =
     (folder: Place) =>
     (entry: ScannedEntry): ScannedEntry => {
-      const path = join(folder.path, entry.path);
+      // Both paths are normalised already, and `join` would cost as much as scanning the entry.
+      const path = `${folder.path}/${entry.path}`;
       if (entry.kind !== 'symlink') return { ...entry, path };
       const written = join(folder.source, entry.path);
       const source = join(realPathOf(dirname(written)) ?? dirname(written), relative(dirname(written), written));
@@ -47,14 +48,14 @@ export async function listWorkFolder(request: WorkFolderRequest, scratch: string
       if (leadsOut && !isInterpreter) leadingOut.push(relative(root, written));
       return { ...entry, path, target };
     };
-  const omitted = new Set(files.omitted.map(({ path }) => join(root, path)));
   const listShared = async (folder: Place): Promise<readonly ScannedEntry[]> => {
+    const omitted = new Set(files.omitted.map(({ path }) => relative(folder.source, join(root, path))));
     // TypeScript rewrites its state, which would be read-only.
     // Python trusts bytecode by the time of its source, which a cluster does not keep.
-    const skips = (path: string): boolean =>
-      path.endsWith('.tsbuildinfo') ||
-      omitted.has(`${folder.source}/${path}`) ||
-      (site === 'cluster' && /^(?:__pycache__|\.git)$/.test(basename(path)));
+    const skips = (path: string, name: string): boolean =>
+      name.endsWith('.tsbuildinfo') ||
+      omitted.has(path) ||
+      (site === 'cluster' && (name === '__pycache__' || name === '.git'));
     return (await Array.fromAsync(scanFolder(folder.source, { signal, skips })))
       .filter((entry) => entry.kind !== 'other' && (site === 'local' || !isPrivate(entry)))
       .map(inCopy(folder));
@@ -63,7 +64,7 @@ export async function listWorkFolder(request: WorkFolderRequest, scratch: string
     listRepositories(request, scratch),
     Array.fromAsync(folders, listShared),
   ]);
-  const entries = [...sources.map(inCopy({ source: root, path: PROJECT })), ...history, ...shared.flat()];
+  const entries = [...sources.map(inCopy({ source: root, path: PROJECT })), ...history].concat(...shared);
   // On this machine, a link keeps its target.
   const withheld = describeWithheld(request, site === 'cluster' ? leadingOut : []);
   if (withheld !== null) request.onEvent({ kind: 'notice', text: withheld, mayExplainFailure: true });
@@ -71,7 +72,7 @@ export async function listWorkFolder(request: WorkFolderRequest, scratch: string
     await writeFile(join(scratch, 'times'), timesScript(files, request.workers));
     entries.push(describeAt(join(scratch, 'times'), TIMES));
   }
-  const listed = new Set(entries.map(({ path }) => path));
+  const listed = new Set(entries.filter(({ kind }) => kind !== 'file').map(({ path }) => path));
   const tops = [join(PROJECT, cwd), ...folders.map(({ path }) => path)].filter((path) => !listed.has(path));
   return [...tops.map((path) => ({ kind: 'directory', path }) as const), ...entries];
 }

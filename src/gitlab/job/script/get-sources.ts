@@ -9,6 +9,9 @@ type Setting = readonly [key: string, word: string];
 
 /** Where an uploaded checkout waits while the hook runs. */
 const UPLOADED = 'build.uploaded';
+/** A large index is uploaded as a folder of parts, so that the next commit needs only a few new ones. */
+export const JOIN_INDEX = `[ ! -d ${FOLDERS.project}/.git/index ] ||
+  (PATH=$_tools; cd ${FOLDERS.project}/.git && cat index/* >index.new && rm -rf index && mv index.new index) || return`;
 /** The settings for the server. They are outside of the project, because jobs publish `.git` with their artifacts. */
 const CONFIG = '"$_files/.gitconfig"';
 /** It answers from a file, so that the password is in no argument and in no URL. */
@@ -20,7 +23,8 @@ export function getSources(job: CiJob, settings: Settings, names: Variables): re
   if (!settings.needsSources) return [];
   const hasHooks = job.preGetSourcesScript.length + job.postGetSourcesScript.length > 0;
   // The checkout is already where the job needs it.
-  if (sources.kind === 'uploaded' && !hasHooks && settings.checksOut && settings.clonePath === null) return [];
+  if (sources.kind === 'uploaded' && !hasHooks && settings.checksOut && settings.clonePath === null)
+    return [JOIN_INDEX];
   const commands = [
     ...(settings.traces ? ['set -x'] : []),
     'export GIT_TERMINAL_PROMPT=0 GCM_INTERACTIVE=Never',
@@ -30,7 +34,9 @@ export function getSources(job: CiJob, settings: Settings, names: Variables): re
   ];
   const attempts = Array.from({ length: settings.sourcesAttempts }, (_, at) => at + 1);
   return [
-    ...(sources.kind === 'uploaded' ? [`mv ${FOLDERS.project} ${UPLOADED} && mkdir -p "$_project" || return`] : []),
+    ...(sources.kind === 'uploaded'
+      ? [JOIN_INDEX, `mv ${FOLDERS.project} ${UPLOADED} && mkdir -p "$_project" || return`]
+      : []),
     `for _attempt in ${attempts.join(' ')}; do
   [ "$_attempt" = 1 ] || { rm -rf "$_project" && mkdir -p "$_project"; } || break
   _run "$CI_BUILDS_DIR" ${quote(commands.join('\n'))}

@@ -25,7 +25,12 @@ async function prepare(settings: ProjectSettings, ...jobs: readonly Values[]) {
   const cleanup = new AsyncDisposableStack();
   onTestFinished(() => cleanup.disposeAsync());
   const project = cleanup.use(await openProject(settings, {}));
-  const trees = await buildJobTrees(cleanup, project, { jobs: (jobs.length > 0 ? jobs : [{}]).map(lookup), at: 'p' });
+  const trees = await buildJobTrees(cleanup, project, {
+    jobs: (jobs.length > 0 ? jobs : [{}]).map(lookup),
+    at: 'p',
+    catalog: { list: async () => [], readIndex: async () => null },
+    canJoinIndex: async () => false,
+  });
   const run = async (script: string, variables: Values = {}) => {
     const { path } = await projectFolder({});
     writeTree(trees, parseName(rootFor(trees, lookup(variables))!).hash, path);

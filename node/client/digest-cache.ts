@@ -1,0 +1,113 @@
+import { hash, randomUUID } from 'node:crypto';
+import { mkdir, readFile, rename, rm, utimes, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { Digest } from '../../src/content/cas/digest.ts';
+import type { ScannedFile } from '../blobs/trees/scan-folder.ts';
+import type { KnownDigests } from '../blobs/trees/tree-of-folder.ts';
+import { type CacheLimits, trimUserCache, userCache } from './user-cache.ts';
+
+/** More than the coarsest clock of a file system, which counts in steps of two seconds. */
+const TICK_MS = 3_000;
+const CACHES: CacheLimits = { entries: 32, ttlMs: 30 * 24 * 60 * 60 * 1000, inUseMs: 0 };
+/** Opening a file costs about as much as reading this many bytes. */
+const FILE_COST_BYTES = 32 * 1024;
+/** A folder that is cheaper to read than this gets no cache, which would displace that of a larger one. */
+export const SMALL_FOLDER_BYTES = 4 * 1024 * 1024;
+const CHECKSUM_LENGTH = 64;
+
+/** The key is the path of a file, and then the numbers of its stamp follow. Other keys have none. */
+type Row = readonly [key: string, hash: string, size: number, ...stamp: number[]];
+
+export interface DigestCacheOptions {
+  /** Determines the user's cache folder. */
+  readonly env: NodeJS.ProcessEnv;
+  /** Each use of a folder has its own cache, because saving keeps only the files that were asked for. */
+  readonly use: 'input' | 'pipeline' | 'test';
+  readonly folder: string;
+  /** A time before the first file is read. */
+  readonly now: number;
+}
+
+/**
+ * Remembers the SHA-256 of the files of one folder between commands, so that only changed files are read.
+ *
+ * A file counts as unchanged if it has the same path, size, inode and times. Programs can restore its mtime, but not
+ * its ctime. A file that changed during the last tick is not remembered, because it could change again and keep even
+ * that. Git calls such files racily clean.
+ */
+export class DigestCache implements KnownDigests {
+  readonly #file: string;
+  readonly #stored = new Map<string, Row>();
+  readonly #settledBefore: number;
+  readonly #used: Row[] = [];
+  #hasNewRows = false;
+
+  private constructor(file: string, rows: readonly Row[], now: number) {
+    this.#file = file;
+    for (const row of rows) this.#stored.set(row[0], row);
+    this.#settledBefore = now - TICK_MS;
+  }
+
+  /** A missing or damaged cache is empty. */
+  static async open({ env, use, folder, now }: DigestCacheOptions): Promise<DigestCache> {
+    const file = join(userCache(env, 'digests'), `${use}-${hash('sha256', folder).slice(0, 24)}`);
+    const bytes = await readFile(file).catch(() => Buffer.alloc(0));
+    const json = bytes.subarray(CHECKSUM_LENGTH);
+    const isIntact = bytes.toString('latin1', 0, CHECKSUM_LENGTH) === hash('sha256', json);
+    return new DigestCache(file, isIntact ? (JSON.parse(json.toString()) as Row[]) : [], now);
+  }
+
+  ofFile({ source, size, stamp }: ScannedFile): Digest | undefined {
+    const row = this.#stored.get(source);
+    if (row === undefined || stamp === undefined) return undefined;
+    const isUnchanged =
+      row[2] === size && row[3] === stamp.inode && row[4] === stamp.mtimeMs && row[5] === stamp.ctimeMs;
+    return isUnchanged ? this.#use(row) : undefined;
+  }
+
+  addFile({ source, stamp }: ScannedFile, digest: Digest): void {
+    // A file system without inodes, or with fixed times as in a read-only image, cannot show that a file was replaced.
+    if (stamp === undefined || stamp.inode === 0 || stamp.ctimeMs < TICK_MS) return;
+    if (Math.max(stamp.mtimeMs, stamp.ctimeMs) >= this.#settledBefore) return;
+    this.#add([source, digest.hash, digest.size, stamp.inode, stamp.mtimeMs, stamp.ctimeMs]);
+  }
+
+  /** @param key determines the content, as the id of a git object does. It is not a path */
+  ofContent(key: string): Digest | undefined {
+    const row = this.#stored.get(key);
+    return row && this.#use(row);
+  }
+
+  addContent(key: string, digest: Digest): void {
+    this.#add([key, digest.hash, digest.size]);
+  }
+
+  /** Keeps only what this command has used. A cache that cannot be written costs only time. */
+  async save(): Promise<void> {
+    if (!this.#hasNewRows) return await utimes(this.#file, new Date(), new Date()).catch(() => undefined);
+    if (this.#used.reduce((sum, row) => sum + row[2] + FILE_COST_BYTES, 0) < SMALL_FOLDER_BYTES) return;
+    const folder = dirname(this.#file);
+    const unfinished = `${this.#file}.${randomUUID()}`;
+    try {
+      const json = Buffer.from(JSON.stringify(this.#used));
+      await mkdir(folder, { recursive: true, mode: 0o700 });
+      await writeFile(unfinished, [hash('sha256', json), json]);
+      await rename(unfinished, this.#file);
+      await trimUserCache(folder, CACHES);
+      // Versions up to 0.4 kept their digests there.
+      await rm(join(folder, '../test-digests'), { recursive: true, force: true });
+    } catch {
+      await rm(unfinished, { force: true }).catch(() => undefined);
+    }
+  }
+
+  #use(row: Row): Digest {
+    this.#used.push(row);
+    return { function: 'sha256', hash: row[1], size: row[2] };
+  }
+
+  #add(row: Row): void {
+    this.#used.push(row);
+    this.#hasNewRows = true;
+  }
+}

@@ -1,0 +1,30 @@
+import { readdir, rm, stat } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+
+export interface CacheLimits {
+  /** The number of entries that stay until they expire. */
+  readonly entries: number;
+  /** How long these stay after their last use. */
+  readonly ttlMs: number;
+  /** How long the others stay after their last use, because a running command may still need them. */
+  readonly inUseMs: number;
+}
+
+/** A folder in the user's cache, with one entry for each project. */
+export function userCache(env: NodeJS.ProcessEnv, name: string): string {
+  return join(env['XDG_CACHE_HOME'] || join(env['HOME'] || homedir(), '.cache'), 'quorate', name);
+}
+
+/** Removes the entries of a folder that have expired, and the oldest ones beyond its limit. */
+export async function trimUserCache(folder: string, { entries, ttlMs, inUseMs }: CacheLimits): Promise<void> {
+  const found = await Array.fromAsync(await readdir(folder), async (name) => {
+    const path = join(folder, name);
+    // Another run may have removed it.
+    const stats = await stat(path).catch(() => null);
+    return stats === null ? [] : [{ path, ageMs: Date.now() - stats.mtimeMs }];
+  });
+  const newestFirst = found.flat().toSorted((a, b) => a.ageMs - b.ageMs);
+  for (const [at, { path, ageMs }] of newestFirst.entries())
+    if (ageMs > (at < entries ? ttlMs : inUseMs)) await rm(path, { recursive: true, force: true });
+}

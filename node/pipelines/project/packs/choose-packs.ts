@@ -1,0 +1,75 @@
+import type { StoredPack } from './pack-catalog.ts';
+import type { PackedObject } from './pack-index.ts';
+
+/** Git searches all packs for an object, and packs a repository again by itself above 50. */
+export const REUSED_PACKS = 24;
+
+export interface Candidate {
+  readonly stored: StoredPack;
+  readonly objects: readonly PackedObject[];
+  /** Whether all its objects are known to be in the history of the pipeline's commit. */
+  readonly isInHistory: boolean;
+}
+
+export interface Choice {
+  readonly reused: readonly Candidate[];
+  /** Packs that could be used, but are no longer worth it. */
+  readonly obsolete: readonly Candidate[];
+  /** The wanted objects that no reused pack has. */
+  readonly remaining: ReadonlySet<string>;
+}
+
+/**
+ * Chooses the stored packs for a repository with the wanted objects.
+ *
+ * Each new commit pushes some objects out of a shallow repository. A pack may keep them, because otherwise no pack
+ * would outlast a few commits. Any other object that is not wanted rules its pack out: it may come from another
+ * branch, or from a commit that was amended to remove a secret.
+ */
+export function chooseStoredPacks(candidates: readonly Candidate[], wanted: ReadonlySet<string>): Choice {
+  const allowed = candidates
+    .filter(({ isInHistory, objects }) => isInHistory || objects.every(({ id }) => wanted.has(id)))
+    .toSorted((a, b) => sizeOf(b) - sizeOf(a));
+  const useful = withoutWasteful(allowed, wanted);
+  const reused = useful.length > REUSED_PACKS ? withoutSmallest(useful) : useful;
+
+  const remaining = new Set(wanted);
+  for (const { objects } of reused) for (const { id } of objects) remaining.delete(id);
+  return { reused, obsolete: allowed.filter((one) => !reused.includes(one)), remaining };
+}
+
+/** At least half of each pack must be needed, so a repository has at most twice the size of a new clone. */
+function withoutWasteful(largestFirst: readonly Candidate[], wanted: ReadonlySet<string>): readonly Candidate[] {
+  const needed = new Set(wanted);
+  const useful: Candidate[] = [];
+  for (const candidate of largestFirst) {
+    const { objects } = candidate;
+    if (2 * bytesOf(objects.filter(({ id }) => needed.has(id))) < bytesOf(objects)) continue;
+    useful.push(candidate);
+    for (const { id } of objects) needed.delete(id);
+  }
+  return useful;
+}
+
+/**
+ * The objects of the omitted packs are packed again together. Beyond the limit, a pack is omitted only if that at
+ * least doubles its size, so that each object is uploaded a logarithmic number of times.
+ */
+function withoutSmallest(largestFirst: readonly Candidate[]): readonly Candidate[] {
+  let mergedBytes = 0;
+  let kept = largestFirst.length;
+  for (const candidate of largestFirst.toReversed()) {
+    if (kept < REUSED_PACKS && sizeOf(candidate) > mergedBytes) break;
+    mergedBytes += sizeOf(candidate);
+    kept -= 1;
+  }
+  return largestFirst.slice(0, kept);
+}
+
+function sizeOf({ stored }: Candidate): number {
+  return stored.pack.size;
+}
+
+function bytesOf(objects: readonly PackedObject[]): number {
+  return objects.reduce((sum, { bytes }) => sum + bytes, 0);
+}
