@@ -8,7 +8,7 @@ import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import { type AdbRelay, openAdbRelay } from '../adb/adb-relay.ts';
 import type { Entrance } from '../exec/exec-processes.ts';
 import { prepareFolder } from '../folders/attempt-folder.ts';
-import type { Enclosures, Preparation } from '../launch/enclosure.ts';
+import type { Enclosures, Preparation, ReadyPreparation } from '../launch/enclosure.ts';
 import { DEFAULT_PATH, jobEnvironment } from '../launch/job-environment.ts';
 import type { JobProcesses, JobProcessesFactory, ProcessesReport } from '../launch/job-processes.ts';
 import { failed, machineFailed, machineUnable } from '../launch/launch-failure.ts';
@@ -66,7 +66,7 @@ interface Acquired {
   readonly kind: 'acquired';
   readonly assignment: Assignment;
   readonly layout: AttemptLayout;
-  readonly isolation: Extract<Preparation, { kind: 'ready' }>;
+  readonly isolation: ReadyPreparation;
   readonly allProcesses: JobProcesses;
   /** Without those that only serve the job. */
   readonly processes: JobProcesses;

@@ -76,6 +76,8 @@ export type Preparation =
   /** The attempt cannot run; `end` has the reason. */
   | { readonly kind: 'refused'; readonly end: AttemptEnd };
 
+export type ReadyPreparation = Extract<Preparation, { kind: 'ready' }>;
+
 /** Prepares what the launcher starts, so that the job runs in one of the ways of `ISOLATIONS`. */
 export type Enclose = (assignment: Assignment, layout: AttemptLayout, wanted: WantedProcess) => Preparation;
 

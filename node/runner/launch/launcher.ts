@@ -31,7 +31,10 @@ export interface LaunchRequest {
 }
 
 /** What the launcher starts for a further process in an attempt, without its streams. */
-export type EnteringRequest = Pick<LaunchRequest, 'executable' | 'argv' | 'env' | 'cwd' | 'files' | 'signals'>;
+export type EnteringRequest = Pick<
+  LaunchRequest,
+  'executable' | 'argv' | 'env' | 'cwd' | 'files' | 'signals' | 'spawn'
+>;
 
 export interface ProcessExit {
   /** Null when a signal terminated the process. */

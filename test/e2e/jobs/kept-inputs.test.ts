@@ -206,16 +206,18 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
       command: ['sh', '-ec', script],
       isolation: 'sandbox',
       inputs,
-      outputs: ['lib', 'moved'],
+      outputs: ['lib', 'moved', 'renamed'],
     });
     await untilLogged(id, 'started');
     await node.killNode();
     await startNode();
     expect((await run('find lib moved -type f 2>/dev/null | sort')).log).toBe('lib/c\nlib/deep/a\nlib/deep/b\n');
-    await Array.fromAsync((await client.jobs.exec(id, { command: ['touch', 'moved/go'] })).output);
+    await Array.fromAsync(
+      (await client.jobs.exec(id, { command: ['perl', '-e', 'rename "lib", "renamed"; mkdir "moved/go"'] })).output,
+    );
     expect((await node.api.waitFinal(id)).state).toBe('succeeded');
     const listed = (await listOutputs(id)).split('--')[0]?.match(/^\S+/gm);
-    expect(listed).toEqual(['./lib', './lib/c', './moved', './moved/a', './moved/b', './moved/go']);
+    expect(listed).toEqual(['./moved', './moved/a', './moved/b', './moved/go', './renamed', './renamed/c']);
   });
 
   function untilLogged(id: string, text: string): Promise<unknown> {

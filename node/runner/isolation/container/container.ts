@@ -13,7 +13,7 @@ import {
   OWN_FOLDER_MODE,
 } from '../../../platform/attempts/attempt-layout.ts';
 import type { Remover } from '../../folders/remover.ts';
-import type { Enclose, EnteringProcess, Preparation, WantedProcess } from '../../launch/enclosure.ts';
+import type { Enclose, EnteringProcess, ReadyPreparation, WantedProcess } from '../../launch/enclosure.ts';
 import { DEFAULT_PATH, ownVariables } from '../../launch/job-environment.ts';
 import { failed, machineFailed, machineUnable } from '../../launch/launch-failure.ts';
 import { jobInContainer, killContainer, mountName, type StopSignal } from '../../processes/container-processes.ts';
@@ -114,7 +114,7 @@ function ignoredFields(
 }
 
 /** @throws Rejection `invalidRequest` or a system error */
-function prepare(dependencies: ContainerDependencies, all: Wanted): Extract<Preparation, { kind: 'ready' }> {
+function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPreparation {
   const { runtime, program, remover } = dependencies;
   const { assignment, layout, wanted, images, network } = all;
   const folder = layout.container;

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, statfsSync } from 'node:fs';
 import type { AttemptEnd } from '../../../../src/jobs/job.ts';
 import { type AttemptLayout, attemptName } from '../../../platform/attempts/attempt-layout.ts';
-import type { Preparation } from '../../launch/enclosure.ts';
+import type { ReadyPreparation } from '../../launch/enclosure.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import { machineUnable } from '../../launch/launch-failure.ts';
 import { mountName } from '../../processes/container-processes.ts';
@@ -15,8 +15,6 @@ export type FolderRenames =
   | { readonly kind: 'byTrap'; readonly trap: RenameTrap }
   /** They cannot, so their inputs are not mounted. */
   | { readonly kind: 'impossible'; readonly reason: string };
-
-type Ready = Extract<Preparation, { kind: 'ready' }>;
 
 const SHELL = '/bin/sh';
 /** As `statfs` reports it. */
@@ -65,11 +63,11 @@ export function mountInputs(assignment: Assignment, layout: AttemptLayout, renam
 
 /** Adds what the end of an attempt needs whose command has `mountInputs`. */
 export function withInputOverlay(
-  ready: Ready,
+  ready: ReadyPreparation,
   assignment: Assignment,
   layout: AttemptLayout,
   renames: FolderRenames,
-): Ready {
+): ReadyPreparation {
   if (assignment.keptInputs === undefined) return ready;
   const { failure, release, settle = (done) => done() } = ready;
   const served = renames.kind === 'byTrap' ? renames.trap.serve(attemptName(assignment), layout.keptInputs) : null;

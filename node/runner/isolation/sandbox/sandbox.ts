@@ -1,7 +1,7 @@
 import { chownSync, existsSync, realpathSync } from 'node:fs';
 import type { AttemptEnd } from '../../../../src/jobs/job.ts';
 import { type AttemptLayout, ISOLATED_PATHS } from '../../../platform/attempts/attempt-layout.ts';
-import type { Enclose, Preparation, WantedProcess } from '../../launch/enclosure.ts';
+import type { Enclose, Preparation, ReadyPreparation, WantedProcess } from '../../launch/enclosure.ts';
 import { jobEnvironment } from '../../launch/job-environment.ts';
 import { commandNotFound, machineUnable } from '../../launch/launch-failure.ts';
 import type { Assignment } from '../../protocol/ports.ts';
@@ -9,6 +9,7 @@ import { findCommand, type FoundCommand } from '../../system/find-command.ts';
 import type { MakeMemoryFile, MemoryFile } from '../../system/memory-file.ts';
 import { type JobNetwork, type JobNetworks, NO_NETWORK, wantedNetwork, withApi } from '../network/job-networks.ts';
 import { type FolderRenames, mountInputs, withInputOverlay } from '../overlay/input-overlay.ts';
+import type { RenameTrap } from '../overlay/rename-trap.ts';
 import { accountVariables, findSandboxAccount } from '../users/job-account.ts';
 import { giveFolders, giveInputs } from '../users/job-folders.ts';
 import {
@@ -89,15 +90,23 @@ export function createSandboxes(dependencies: SandboxDependencies): Enclose {
       };
       const program = { command, env, cwd, stdin, before, network, options, whyNotFound };
       const ready = prepare({ ...dependencies, account }, program, layout);
-      const isTrapped = mount.length > 0 && renames.kind === 'byTrap';
-      const request = isTrapped ? { ...ready.request, spawn: renames.trap.spawn } : ready.request;
-      return withInputOverlay({ ...ready, request }, assignment, layout, renames);
+      const trapped = mount.length > 0 && renames.kind === 'byTrap' ? startedBy(renames.trap, ready) : ready;
+      return withInputOverlay(trapped, assignment, layout, renames);
     } catch (error) {
       network?.opened();
       network?.release();
       return refused(machineUnable('this machine could not prepare its sandbox', error));
     }
   };
+}
+
+/** All processes of the attempt inherit the filter of the trap, also those that a client starts in it. */
+function startedBy({ spawn }: RenameTrap, { request, enter, ...rest }: ReadyPreparation): ReadyPreparation {
+  const enterTrapped: ReadyPreparation['enter'] = (wanted, first) => {
+    const entry = enter?.(wanted, first) ?? { kind: 'notReady' };
+    return entry.kind === 'ready' ? { ...entry, request: { ...entry.request, spawn } } : entry;
+  };
+  return { ...rest, request: { ...request, spawn }, enter: enterTrapped };
 }
 
 /** Looks for the program among the machine's, and in both layers of the work folder. */
@@ -152,7 +161,7 @@ export function prepare(
   }: Omit<SandboxDependencies, 'renames'> & { readonly account: SandboxAccount },
   { command, env, cwd, stdin, before, network, options, whyNotFound }: Sandboxed,
   { outputs }: { readonly outputs: string },
-): Extract<Preparation, { kind: 'ready' }> {
+): ReadyPreparation {
   const stdout = NETWORK + network.files.length;
   const start = startCommand(account, { command, env, outputs: { stdout, stderr: stdout + 1 } });
   const all = [

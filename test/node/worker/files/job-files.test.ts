@@ -274,7 +274,9 @@ describe('the outputs of an attempt', () => {
   });
 
   it('that do not fit because of the files of the job are not the fault of this machine', async () => {
-    const folders = ['work', 'outputs', 'tmp'].map((name) => join(temp.path, 'runner/attempts', `${jobId(1)}-2`, name));
+    const folders = ['work', 'outputs', 'tmp', 'overlay'].map((name) =>
+      join(temp.path, 'runner/attempts', `${jobId(1)}-2`, name),
+    );
     const files = await open({
       trees: { keep: isFull, checkDisk: async (removable) => (removable?.join() === folders.join() ? 7 : isFull()) },
     });

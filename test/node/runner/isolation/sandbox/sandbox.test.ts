@@ -91,8 +91,8 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
 
   test('changes nothing but its folders and its own memory', async () => {
     const write =
-      'for path in /usr/x /etc/x /x /dev/x /var/x "$0/x" /tmp/x /dev/shm/x x $QUORATE_OUTPUTS/x; do (echo > $path) && echo $path; done; grep -c NoNewPrivs:.1 /proc/self/status; grep Cap /proc/self/status';
-    const { lines, stderr, work, outputs } = await run(script(write, shared().dataDir));
+      'for path in /usr/x /etc/x /x /dev/x /var/x /quorate/x /tmp/x /dev/shm/x x $QUORATE_OUTPUTS/x; do (echo > $path) && echo $path; done; grep -c NoNewPrivs:.1 /proc/self/status; grep Cap /proc/self/status';
+    const { lines, stderr, work, outputs } = await run(script(write));
     const none = ['Inh', 'Prm', 'Eff', 'Bnd', 'Amb'].map((set) => `Cap${set}:\t0000000000000000`);
     expect(lines).toEqual(['/tmp/x', '/dev/shm/x', 'x', '/quorate/outputs/x', '1', ...none]);
     expect(stderr.match(/Read-only|Permission denied/g)).toHaveLength(6);
@@ -233,7 +233,7 @@ async function expectSameInside(node: ConnectedNode): Promise<void> {
   const client = new ExecClient(node.supervisor.openExec({ key, command, terminal: null }));
   expect(await client.end()).toMatchObject({ kind: 'exited', exitCode: 130 });
   const seen = await until(() => /^[^]*\ngone\n[^]*: Operation not permitted\n$/.exec(node.output(key))?.[0]);
-  expect(client.text()).toBe(`${seen}${node.layout(key).work}\n`);
+  expect(client.text()).toBe(`${seen}/quorate/work\n`);
   node.supervisor.stop(key, 'lost');
 }
 

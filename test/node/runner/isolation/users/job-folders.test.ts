@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { chmodSync, linkSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, linkSync, linkSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { giveInputs } from '../../../../../node/runner/isolation/users/job-folders.ts';
@@ -15,11 +15,18 @@ const temporary = async (): Promise<string> => {
 test('a job gets the files of its caches, and no inputs that others use too', needs('root'), async () => {
   const work = join(await temporary(), 'attempt/work');
   mkdirSync(join(work, 'deps'), { recursive: true });
-  writeFileSync(join(work, 'deps/cached'), '', { mode: 0o644 });
+  writeFileSync(join(work, 'deps/cached'), '', { mode: 0o444 });
   writeFileSync(join(work, 'input'), '', { mode: 0o444 });
+  linkSync(join(work, 'input'), join(work, '../shared'));
   const [program = '', ...rest] = giveInputs({ work }, { inputs: work }, { uid: 1, gid: 1 });
   expect(spawnSync(program, [...rest, 'true'], { encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
   expect(['deps', 'deps/cached', 'input'].map((path) => statSync(join(work, path)).uid)).toEqual([1, 1, 0]);
+
+  // The next job of this user gets the same cache, which must not seem changed.
+  const changedAt = () => statSync(join(work, 'deps/cached'), { bigint: true }).ctimeNs;
+  const before = changedAt();
+  spawnSync(program, [...rest, 'true']);
+  expect(changedAt()).toBe(before);
 });
 
 test('a link among the inputs of a job leads to no file that is changed or given away', needs('root'), async () => {
