@@ -219,7 +219,7 @@ export const FEATURES = {
   cacheAttributes: 4,
   /** A pipeline has a number in its project, and a title. */
   pipelineNumbers: 4,
-  /** The repository of a pipeline consists of several git packs, which later pipelines reuse. */
+  /** The script of a pipeline's job joins a git index that was uploaded in parts. */
   incrementalSources: 5,
   /** The results of actions are written to more members than blobs are, usually to all. */
   localBuildLookups: 5,

@@ -234,7 +234,7 @@ export const LIMITS = {
   testGitContentBytes: 32 * 1024 * 1024,
   /** How long the copy of a project's dependencies or git history for test workers is kept without a run. */
   testDependenciesTtlMs: 7 * 24 * 60 * 60 * 1000,
-  /** Projects in each of the user's caches of dependencies and of digests. Those used in the last hour always stay. */
+  /** Projects in each of the user's caches of dependencies and of git packs. Those used in the last hour always stay. */
   testCachedProjects: 16,
   /** A Marathonfile, or a file with names of tests. */
   testFileBytes: 8 * 1024 * 1024,

@@ -50,7 +50,7 @@ const EXTRA = [
   'test/e2e/installation/{dev,image-addresses,image-without-root,kubernetes}.test.ts',
   'test/e2e/jobs/{behind-others,compile,job-surroundings,preemption}.test.ts',
   'test/e2e/pools/{guides,local-sandboxes,slurm}.test.ts',
-  'test/node/{cli/nodes,pipelines/project/job-trees,runner/adb/adb-in-jobs,runner/folders/spare-folders}.test.ts',
+  'test/node/{cli/nodes,pipelines/project/{job-trees,store-sources},runner/adb/adb-in-jobs,runner/folders/spare-folders}.test.ts',
   'test/node/test-runs/frameworks/android/adb-scripts.test.ts',
   // These search long for rare cases.
   'test/{parsers/gitlab-formats,parsers/test-reports,node/server/storage/state-store.model}.test.ts',

@@ -1,6 +1,7 @@
-import { stat } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { scanFolder, type ScannedEntry, type ScanOptions } from '../../blobs/trees/scan-folder.ts';
+import { DigestCache } from '../../client/digest-cache.ts';
 import { uploadTree } from '../../client/upload-tree.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { undoneByInterrupt } from './interrupt.ts';
@@ -32,7 +33,14 @@ export async function uploadWithProgress(
       sending ??= bars.use(new Progress(context, { what: 'blobs sent', total: null }));
       sending.set(sent, total === null ? {} : { total });
     };
-    const root = await uploadTree(client, counted(context, folder, { ignore, signal }), { signal, onSent });
+    const known = await DigestCache.open({
+      env: context.env,
+      use: 'input',
+      folder: await realpath(folder),
+      now: Date.now(),
+    });
+    const root = await uploadTree(client, counted(context, folder, { ignore, signal }), { signal, onSent, known });
+    await known.save();
     signal.throwIfAborted();
     return root;
   });

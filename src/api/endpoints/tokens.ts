@@ -140,7 +140,15 @@ export const getOwnToken = endpoint({
   path: '/v1/tokens/self',
   scope: 'anyToken',
   summary: "Get the name and the permissions of the caller's token",
-  responses: { 200: { description: 'The caller.', schema: callerView } },
+  responses: {
+    200: {
+      description: 'The caller.',
+      schema: z.object({
+        ...callerView.shape,
+        clusterLevel: z.int().optional().describe('The level of the cluster. Absent before version 0.5.'),
+      }),
+    },
+  },
 });
 
 export const revokeOwnToken = endpoint({

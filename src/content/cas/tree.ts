@@ -43,11 +43,21 @@ const utf8 = new TextEncoder();
  */
 export function buildTree(entries: Iterable<TreeEntry>, digestOf: (bytes: Uint8Array) => Digest): BuiltTree {
   const root = emptyFolder();
+  // Most entries share their folder with others. The key is the path of a folder, with a slash at its end.
+  const parents = new Map<string, Folder>();
   let count = 0;
   for (const entry of entries) {
     count += 1;
     expectWithin('treeEntries', count);
-    place(root, entry);
+    checkPathLength(entry.path);
+    const nameStart = entry.path.lastIndexOf('/') + 1;
+    const parentPath = entry.path.slice(0, nameStart);
+    let parent = parents.get(parentPath);
+    if (parent === undefined) {
+      parent = namesIn(entry.path).slice(0, -1).reduce(folderIn, root);
+      parents.set(parentPath, parent);
+    }
+    place(parent, entry.path.slice(nameStart), entry);
   }
   const directories = new Map<string, { readonly digest: Digest; readonly bytes: Uint8Array<ArrayBuffer> }>();
   const seal = ({ files, symlinks, folders }: Folder): Digest => {
@@ -182,8 +192,12 @@ export async function* walkTree(
 
 function joinPath(parent: string, name: string): string {
   const path = parent === '' ? name : `${parent}/${name}`;
-  if (path.length > LIMITS.treePathBytes / 4) expectWithin('treePathBytes', utf8.encode(path).length);
+  checkPathLength(path);
   return path;
+}
+
+function checkPathLength(path: string): void {
+  if (path.length > LIMITS.treePathBytes / 4) expectWithin('treePathBytes', utf8.encode(path).length);
 }
 
 /** @throws Rejection `invalidTree` or `tooLarge` if no entry of a tree can have this path */
@@ -192,17 +206,13 @@ export function checkPath(path: string): void {
 }
 
 function namesIn(path: string): string[] {
-  if (path.length > LIMITS.treePathBytes / 4) expectWithin('treePathBytes', utf8.encode(path).length);
+  checkPathLength(path);
   const names = path.split('/');
   expectWithin('treeDepth', names.length);
   return names;
 }
 
-function place(root: Folder, entry: TreeEntry): void {
-  const names = namesIn(entry.path);
-  const name = names.pop() ?? '';
-  let folder = root;
-  for (const part of names) folder = folderIn(folder, part);
+function place(folder: Folder, name: string, entry: TreeEntry): void {
   if (entry.kind === 'directory') {
     folderIn(folder, name);
     return;

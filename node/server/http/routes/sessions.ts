@@ -13,6 +13,7 @@ import { toTime } from '../../../../src/api/views/job-view.ts';
 import type { CallerView } from '../../../../src/api/views/token-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { defaultProject } from '../../../../src/projects/project-names.ts';
+import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { Core } from '../../service/core.ts';
 import { expectOwnOrigin } from '../requests/guard.ts';
 import { type Answer, handle, json, readBearerToken, type Route } from '../requests/route.ts';
@@ -41,7 +42,9 @@ export function sessionRoutes(dependencies: SessionDependencies): readonly Route
   // Most nodes never need it, so they start without it.
   const singleSignOn = async () => new (await import('./single-sign-on.ts')).SingleSignOn(dependencies);
   return [
-    handle(getOwnToken, async ({ identity }) => json(await describeCaller(core, identity))),
+    handle(getOwnToken, async ({ identity }) =>
+      json({ ...(await describeCaller(core, identity)), clusterLevel: await core.state.read('stale', levelOf) }),
+    ),
     handle(getSession, async ({ raw }) => {
       const identity = await findIdentity(dependencies, raw);
       const session = identity && (await describeSession(core, identity));
