@@ -10,11 +10,11 @@ export const PASSAGE_MODE = 0o711;
 const OTHERS = 0o077;
 
 /**
- * Input files stay what they are, links to files that other jobs use too, unless the user could not read them: then it
- * gets the file if that has no other link, and otherwise a copy. The inputs may contain a link with any name that can be
- * predicted, and nothing may be written through it, so `mktemp` makes the file. Only the job's own copies are writable:
- * its caches, and inputs that it may change. What the user owns already is not touched, or an unchanged cache would seem
- * changed.
+ * The user gets the folders, and the files that are the job's own: those that are writable or have no other link. A file
+ * that other jobs use too stays as it is, and is replaced by a copy if the user could not read it. The inputs may contain a
+ * link with any name that can be predicted, and nothing may be written through it, so `mktemp` makes that copy.
+ *
+ * What the user owns already is not touched, or an unchanged cache would seem changed.
  */
 const GIVE_INPUTS_SCRIPT = `PATH=${DEFAULT_PATH}
 work=$1 owner=$2 mode=$3
