@@ -96,8 +96,6 @@ export const FEATURES = {
   lending: 3,
   /** A worker's limit of jobs does not apply to a job that one of its jobs waits for. */
   nestedJobsOnFullWorkers: 4,
-  /** The builds of a project take turns. */
-  turnsOfBuilds: 5,
 
   // Runners
 

@@ -21,7 +21,7 @@ A name that ends with \`*\` stands for all others that begin like it.
 ## The stages of a job
 
 1. The hook \`pre_get_sources_script\` runs, and the project's folder gets the sources.
-2. The files of caches replace those of the sources, and the artifacts of earlier jobs replace both. They keep their permission bits and times, so they are older than the sources. If the image lacks \`stat\`, \`sort\`, \`touch\` or \`chmod\`, they keep only the executable bit, and the log has a warning.
+2. The files of caches replace those of the sources, and the artifacts of earlier jobs replace both. They keep their permission bits and times, so they are older than the sources. If the image lacks \`stat\`, \`sort\`, \`touch\` or \`chmod\`, artifacts keep only the executable bit, as do caches below level 5, and the log has a warning.
 3. \`before_script\` and \`script\` run in one shell with \`errexit\` and \`pipefail\`: bash if it exists, otherwise sh. PowerShell is not supported.
 4. \`after_script\` runs in another shell, also after a failure or a cancellation, but not after the timeout of the job.
 5. Caches and artifacts are stored. A path outside the project selects nothing and causes a warning. If a file cannot be copied, nothing of that artifact or cache is kept. \`untracked\` needs git in the image.
