@@ -59,6 +59,8 @@ export class NeededAccount {
     this.#mayFit ||= isStale;
     const isIdle = set.size === 0;
     if (isIdle) this.#idleSince.set(set, this.#dependencies.clock());
+    // What made the account too large is gone, so the next job must not wait for an exact count.
+    if (this.#idleSince.size === this.#sets.size) this.#cutUntil = Number.NEGATIVE_INFINITY;
     const isUseless = isIdle && (set.dropped === 0 || !set.isWhole);
     if (isUseless || set.dropped > set.size + SURPLUS_DROPPED) this.#restart(set);
     return isStale;

@@ -59,10 +59,8 @@ export class ReadAhead {
       // The worker gets the error if it asks for that blob.
       if (!(error instanceof Rejection || error instanceof Fault)) throw error;
     }
-    this.noteSent(
-      worker,
-      ahead.map(({ digest }) => digest),
-    );
+    const sent = ahead.map(({ digest }) => digest);
+    this.noteSent(worker, sent);
     return ahead;
   }
 }

@@ -376,7 +376,7 @@ test('a damaged blob is restored from another node', async () => {
 });
 
 test('a member that joins gets its share, and surplus copies are removed', async () => {
-  const cluster = await BlobCluster.start(2, { limits: { surplusAfterMs: 0 } });
+  const cluster = await BlobCluster.start(2, { limits: { surplusAfterMs: 0, spareCopyBytes: 0 } });
   const blobs = Array.from({ length: 24 }, (_, number) => sample(number, 10_000 + number));
   for (const bytes of blobs) await put(cluster.nodes[0]!, bytes);
   const joined = await cluster.add();

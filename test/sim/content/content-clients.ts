@@ -81,7 +81,9 @@ export class ContentClients {
   }
 
   async #putMany(at: ContentMember, contents: readonly Content[]): Promise<void> {
-    await this.#write(at, 'putMany', contents, (store) => store.putMany(contents, this.#keeping()).then(() => []));
+    // Only `written` batches get spare copies. The simulated disk loses nothing that is unsynced.
+    const options = { ...this.#keeping(), acknowledge: 'written' } as const;
+    await this.#write(at, 'putMany', contents, (store) => store.putMany(contents, options).then(() => []));
   }
 
   async #missing(at: ContentMember, contents: readonly Content[]): Promise<void> {

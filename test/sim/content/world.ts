@@ -49,6 +49,7 @@ export function profileOf(chance: Chance): Profile {
     limits: {
       ...BLOB_LIMITS,
       shortBytes: 32,
+      spareCopyBytes: 32,
       reviewBatch: chance.pick([8, 512]),
       goneAfterMs: chance.pick([3000, BLOB_LIMITS.goneAfterMs]),
       surplusAfterMs: chance.pick([1000, 20_000]),
