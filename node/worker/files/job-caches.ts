@@ -9,14 +9,19 @@ import type { CacheFolders } from './caches/cache-folders.ts';
 import type { CachePolicy, CachePolicyDependencies, KeepFolder } from './caches/cache-policy.ts';
 import { ExactCaches } from './caches/exact-caches.ts';
 import { ResidentCaches } from './caches/resident-caches.ts';
-import { type CacheOfJob, StoredCaches, type StoredCachesDependencies } from './caches/stored-caches.ts';
+import {
+  type CacheOfJob,
+  StoredCaches,
+  type StoredCachesDependencies,
+  type StoredCachesOptions,
+} from './caches/stored-caches.ts';
 
 export interface JobCachesDependencies extends StoredCachesDependencies, Pick<CachePolicyDependencies, 'removeFolder'> {
   readonly folders: Pick<CacheFolders, 'take' | 'keep' | 'trim'>;
   readonly logger: Logger;
 }
 
-export interface JobCachesOptions {
+export interface JobCachesOptions extends StoredCachesOptions {
   /** The user as which plain processes run; null for that of this process. */
   readonly jobUser: string | null;
 }
@@ -36,7 +41,7 @@ export class JobCaches {
   constructor(dependencies: JobCachesDependencies, options: JobCachesOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
-    const shared = { ...dependencies, stored: new StoredCaches(dependencies) };
+    const shared = { ...dependencies, stored: new StoredCaches(dependencies, options) };
     this.#exact = new ExactCaches(shared);
     this.#resident = new ResidentCaches(shared);
   }
@@ -118,5 +123,3 @@ function isStoredAfter(outcome: AttemptEnd['outcome'], { mode, on = 'succeeded' 
   if (mode === 'read') return false;
   return on === 'finished' ? outcome === 'succeeded' || outcome === 'failed' : outcome === on;
 }
-
-export { UNNAMED_MS } from '../../../src/jobs/caches.ts';

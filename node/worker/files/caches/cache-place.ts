@@ -43,7 +43,8 @@ export async function moveInto({ work, cache: { path } }: CacheOfJob, folder: st
 export async function hasOutputs({ job, work, cache }: CacheOfJob): Promise<boolean> {
   const root = await realpath(work);
   const prefix = join(root, ...namesOfPath(cache.path), '/');
-  for await (const entry of findOutputs({ work: root, outputs: null, patterns: job.spec.outputs ?? [] })) {
+  const places = { work: root, outputs: null, patterns: job.spec.outputs ?? [], isIsolated: true } as const;
+  for await (const entry of findOutputs(places)) {
     // The path of an output may lead through a link, but its source does not.
     const source = entry.kind === 'file' ? entry.source : join(root, entry.path, '/');
     if (source.startsWith(prefix)) return true;

@@ -69,7 +69,9 @@ export class ExactCaches implements CachePolicy {
     const { listing, mayStay } = await inspect(ended);
     if (listing !== null && lent !== undefined && mayStay && (await this.#isUnchanged(ended, lent, listing))) {
       const name = ended.isToStore ? await stored.renew(ended, lent.of.digest) : lent.of;
-      const asLent: WantedAttributes = (stats, path) => ownAttributes(lent.listing.get(path) ?? stats);
+      // An unchanged cache can differ only in the times of its folders.
+      const asLent: WantedAttributes = (stats, path) =>
+        stats.isDirectory() ? ownAttributes(lent.listing.get(path) ?? stats) : undefined;
       if (name !== null) return () => this.#keep(ended, { of: name, listing }, asLent);
     }
     if (!ended.isToStore) return null;

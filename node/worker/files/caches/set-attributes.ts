@@ -13,8 +13,8 @@ import {
 import { type FileKind, fileMode, modificationTime } from '../../../blobs/trees/file-kinds.ts';
 import { ENTRIES_PER_TURN, type Listing } from './folder-listing.ts';
 
-/** The attributes that a file or folder is to have. */
-export type WantedAttributes = (stats: Stats, path: string) => FileAttributes;
+/** The attributes that a file or folder is to have; undefined if it stays as it is. */
+export type WantedAttributes = (stats: Stats, path: string) => FileAttributes | undefined;
 
 export const FOLDER_MODE = 0o755;
 const PERMISSION_BITS = 0o777;
@@ -49,8 +49,9 @@ export async function setAttributes(folder: string, listing: Listing, wanted: Wa
   let changed = 0;
   // Contents come first, because their folder may lose the permission to reach them.
   for (const [path, stats] of [...listing].reverse()) {
-    if (stats.isSymbolicLink()) continue;
-    const { permissions, mtime } = wanted(stats, path);
+    const attributes = stats.isSymbolicLink() ? undefined : wanted(stats, path);
+    if (attributes === undefined) continue;
+    const { permissions, mtime } = attributes;
     const hasMode = (stats.mode & MODE_BITS) === permissions;
     const hasTime = Math.abs(stats.mtimeMs - mtime.getTime()) < 1;
     if (hasMode && hasTime) continue;
@@ -112,5 +113,5 @@ export async function applyAttributeList(folder: string, listing: Listing): Prom
   await rm(list);
   const rest = new Map(listing);
   rest.delete(CACHE_ATTRIBUTES);
-  return await setAttributes(folder, rest, (stats, path) => listed.get(path) ?? ownAttributes(stats));
+  return await setAttributes(folder, rest, (_, path) => listed.get(path));
 }

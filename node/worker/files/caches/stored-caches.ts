@@ -1,7 +1,9 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { LRUCache } from 'lru-cache';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseDuration } from '../../../../src/base/units.ts';
 import { type BlobName, formatName, isEmptyBlob, parseName } from '../../../../src/content/cas/digest.ts';
 import type { Directory } from '../../../../src/content/cas/directory.ts';
@@ -24,6 +26,11 @@ export interface StoredCachesDependencies {
   readonly names: CacheNames;
 }
 
+export interface StoredCachesOptions {
+  /** A worker may read only those caches that its jobs restore. */
+  readonly role: 'member' | 'worker';
+}
+
 /** One cache of one job. */
 export interface CacheOfJob {
   readonly job: Pick<Job, 'id' | 'spec' | 'plan'>;
@@ -32,14 +39,24 @@ export interface CacheOfJob {
   readonly work: string;
 }
 
+/**
+ * A job that only writes a cache does not notice that it has lost blobs. So a member sends all its files this often, and
+ * otherwise only new ones. That saves three quarters of storing `node_modules` again, and an eighth of its pipeline.
+ */
+const COMPLETE_STORE_EVERY_MS = 60 * 60_000;
+
 /** The caches as the cluster stores them: trees with a name. */
 export class StoredCaches {
   readonly #dependencies: StoredCachesDependencies;
+  readonly #options: StoredCachesOptions;
+  /** When this machine has last sent all files of a cache, by project and key. */
+  readonly #completeAt = new LRUCache<string, number>({ max: LIMITS.machineCaches });
   /** The digests of caches that could not be fetched, and so may lack blobs. */
   readonly #suspect = new Set<string>();
 
-  constructor(dependencies: StoredCachesDependencies) {
+  constructor(dependencies: StoredCachesDependencies, options: StoredCachesOptions) {
     this.#dependencies = dependencies;
+    this.#options = options;
   }
 
   /** What the key of the cache names at present, without fallbacks. */
@@ -79,13 +96,15 @@ export class StoredCaches {
   async store(used: CacheOfJob, attributes: Listing | null): Promise<string> {
     const { job, cache } = used;
     const before = await this.current(used);
-    const isWhole = before !== null && !this.isSuspect(before) && cache.mode !== 'write';
+    const key = `${job.plan.project} ${cache.key}`;
+    const isWhole = before !== null && !this.isSuspect(before) && (cache.mode !== 'write' || this.#isKnownWhole(key));
     const { root, bytes } = await this.#putTree(used, attributes, isWhole ? parseName(before.digest) : null);
     const digest = formatName(root);
     const named = { project: job.plan.project, name: cache.key, digest, bytes, ttlMs: ttlMsOf(cache) };
     const isNamed = cache.mode !== 'resident' && (await this.renew(used, digest)) !== null;
     if (!isNamed) await this.#dependencies.names.set(named, job.id);
     if (before !== null && !isWhole) this.#suspect.delete(before.digest);
+    if (!isWhole) this.#completeAt.set(key, Date.now());
     return digest;
   }
 
@@ -109,11 +128,19 @@ export class StoredCaches {
     return true;
   }
 
+  #isKnownWhole(key: string): boolean {
+    const completeAt = this.#completeAt.get(key) ?? -Infinity;
+    return this.#options.role === 'member' && Date.now() - completeAt < COMPLETE_STORE_EVERY_MS;
+  }
+
   /** @param stored a tree whose blobs need not be stored again */
   async #putTree({ job, cache, work }: CacheOfJob, attributes: Listing | null, stored: BlobName | null) {
     const segments = namesOfPath(cache.path);
     // The list joins the tree from a folder of its own, because processes of the job may still control the work folder.
     const outputs = attributes === null || attributes.size === 0 ? null : `${work}.attributes`;
+    // A link into the work folder of a sandbox becomes relative, so that it also works for plain processes. The script of
+    // a GitLab job moves its caches, so there only the absolute link leads to the right file.
+    const hasRelativeLinks = job.spec.image === undefined && cache.keepTimes !== true;
     try {
       if (outputs !== null && attributes !== null) {
         await rm(outputs, { recursive: true, force: true });
@@ -128,6 +155,7 @@ export class StoredCaches {
         project: job.plan.project,
         owner: { job: job.id, kind: 'cache' },
         ...(stored !== null && { stored }),
+        ...(hasRelativeLinks && { isIsolated: true }),
       });
       const root = kept === null ? null : await folderAt(this.#openFolders(), parseName(kept.rootDigest), segments);
       // An empty folder would replace what earlier jobs have stored.

@@ -13,7 +13,7 @@ import {
   writeFile,
 } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Fault } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { CACHE_SPACE } from '../../../../src/content/content-name.ts';
@@ -89,6 +89,27 @@ describe('the caches of jobs', () => {
     expect(await storeFiles('a', 'b')).toContain('cut');
     for (let run = 0; run < 2; run += 1) await storeFiles('a', 'b');
     expect(stored).toEqual(['a', 'b', 'a', 'b']);
+  });
+
+  it.each([
+    ['member', [1, 0, 1]],
+    ['worker', [1, 1, 1]],
+  ] as const)('that are only written are sent completely by a %s: %j', async (role, expected) => {
+    const { blobs, caches, makeWork } = await openCaches(role);
+    vi.useFakeTimers({ toFake: ['Date'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const puts = vi.spyOn(blobs, 'putMany');
+    const sentFiles = [];
+    for (const minutes of [0, 40, 40]) {
+      vi.setSystemTime(Date.now() + minutes * 60_000);
+      const work = await makeWork(randomUUID());
+      await mkdir(join(work, 'deps'));
+      await writeFile(join(work, 'deps/a'), 'a');
+      puts.mockClear();
+      await caches.store(jobWith([{ key: 'k', path: 'deps', mode: 'write' }]), work, 'succeeded');
+      sentFiles.push(puts.mock.calls.flatMap(([some]) => some).filter(({ kind }) => kind === 'file').length);
+    }
+    expect(sentFiles).toEqual(expected);
   });
 
   it('come from a fallback of their project, which is protected exactly if they are', async () => {

@@ -311,7 +311,10 @@ describe('a worker', () => {
     const job = member.assign(1, { caches: [{ key: 'deps', path: 'a/deps', ttl: '1h' }] });
     const folders = { take: async () => null, keep: async () => undefined, trim: async () => undefined };
     const removeFolder = (path: string) => rm(path, { recursive: true, force: true });
-    const caches = new JobCaches({ trees: blobs, blobs, names, folders, removeFolder, logger }, { jobUser: null });
+    const caches = new JobCaches(
+      { trees: blobs, blobs, names, folders, removeFolder, logger },
+      { jobUser: null, role: 'worker' },
+    );
     const kept = { 'a/deps/old': sample(6, MIB) };
     expect(await caches.store(job, await workWith(kept), 'succeeded')).toBeNull();
     member.paths.length = 0;

@@ -141,9 +141,9 @@ describe('the folder of a cache', () => {
     expect(names().map(({ name }) => name)).toEqual(['k', 'other']);
   });
 
-  it('does not keep a link to the work folder of an earlier job', async () => {
+  it.each(['$PWD', '/quorate/work/deps'])('does not keep an absolute link into %s', async (folder) => {
     const { run } = await openMachine();
-    await run(`${FILL}; ln -s "$PWD/lib/a" absolute`);
+    await run(`${FILL}; ln -s "${folder}/lib/a" absolute`);
     expect(await run('readlink deps/absolute')).toBe('lib/a\n');
   });
 
