@@ -1,5 +1,5 @@
 import type { Workload } from '../workload.ts';
-import { bazel } from './bazel.ts';
+import { bazel, toolchain } from './bazel.ts';
 import { cache } from './cache.ts';
 import { command } from './command.ts';
 import { folder } from './folder.ts';
@@ -14,6 +14,7 @@ export const WORKLOADS: readonly Workload[] = [
   shortJobs,
   submissions,
   bazel,
+  toolchain,
   actions,
   blobs,
   folder,
