@@ -1,8 +1,10 @@
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { StoredFolder } from '../../../node/client/stored-folder.ts';
 import { activatePipeline, handOver, playJobs } from '../../../node/pipelines/existing-pipeline.ts';
 import { followPipeline, hasPassed } from '../../../node/pipelines/follow-pipeline.ts';
 import { planRun } from '../../../node/pipelines/plan-run.ts';
@@ -14,6 +16,7 @@ import { startPipeline } from '../../../node/pipelines/start-pipeline.ts';
 import { ROLES } from '../../../src/access/grants.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { comparable, EXAMPLES, type ExpectedJob } from '../../support/workloads/example-pipelines.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
@@ -111,6 +114,32 @@ describe('a pipeline', () => {
     write({ text: 'new', added: '', ignored: '' });
     expect((await run().ended).stdout).toContain('show | new added text v1-dirty tag=\n');
     expect((await run('--ref', 'v1').ended).stdout).toContain('show | old text v1 tag=v1\n');
+  });
+
+  it('stores little more for the next commit of a large repository', async () => {
+    // The names make the index large, and the noise the history.
+    const names = Array.from({ length: 1200 }, (_, at) => `${at % 40}/${'long name '.repeat(20)}${at}`);
+    const files = {
+      ...Object.fromEntries(names.map((name) => [name, name])),
+      noise: randomBytes(500_000).toString('hex'),
+    };
+    const script = 'git fsck --no-dangling && echo "commits $(git rev-list --count HEAD), changes $(git status -s)."';
+    const { run, commit, write } = await project(`a: {script: ${JSON.stringify(script)}}`, files);
+    const filesOf = async (id: string) => {
+      const { sources } = (await StoredRun.open(client, id)).record;
+      const entries = await Array.fromAsync(new StoredFolder(client, parseName(sources)).entries());
+      return new Map(
+        entries.flatMap((entry) => (entry.kind === 'file' ? [[entry.digest.hash, entry.digest.size]] : [])),
+      );
+    };
+    commit();
+    const before = await filesOf(idIn((await run().ended).stdout));
+    write({ added: 'one line' });
+    commit();
+    const { stdout } = await run().ended;
+    expect(stdout).toContain('| commits 2, changes .');
+    const added = [...(await filesOf(idIn(stdout)))].filter(([hash]) => !before.has(hash));
+    expect(added.reduce((sum, [, size]) => sum + size, 0)).toBeLessThan(250_000);
   });
 
   it('has an empty folder for a submodule that is not checked out', async () => {
