@@ -7,7 +7,7 @@ export const RECENT_MS = 100;
 
 /**
  * Lets the calls with one token share its check for a moment. A build makes about ten calls for each action, and asking
- * the main thread costs a fifth of a cache hit. A refusal is not remembered, so only valid tokens take memory.
+ * the main thread is a large part of each. A refusal is not remembered, so only valid tokens take memory.
  * @param clock monotonic, in milliseconds
  */
 export function withRecentIdentities(authenticate: Authenticate, clock: () => number): Authenticate {

@@ -46,7 +46,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
   }
 
   /** Like `admit`, and reads all folders, level by level. @throws as `JobTrees.materialise` */
-  async enter(root: BlobName, signal?: AbortSignal): Promise<Disposable> {
+  async enter(root: BlobName): Promise<Disposable> {
     using admitted = new DisposableStack();
     admitted.use(this.admit(root));
     const seen = new Set<string>();
@@ -63,7 +63,6 @@ export class RemoteTreeBlobs implements TreeBlobs {
       const folders = level;
       level = [];
       for (const batch of inBatches(folders, ({ size }) => size)) {
-        signal?.throwIfAborted();
         await this.prefetchFolders(batch);
         for (const folder of batch) await visit(folder);
       }
