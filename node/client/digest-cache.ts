@@ -15,7 +15,10 @@ const FILE_COST_BYTES = 32 * 1024;
 export const SMALL_FOLDER_BYTES = 4 * 1024 * 1024;
 const CHECKSUM_LENGTH = 64;
 
-/** The key is the path of a file, and then the numbers of its stamp follow. Other keys have none. */
+/**
+ * The key is the path of a file, and then the numbers of its stamp follow. Other keys have none. Times are in whole
+ * milliseconds, which are quicker to parse, and enough because only settled files are remembered.
+ */
 type Row = readonly [key: string, hash: string, size: number, ...stamp: number[]];
 
 export interface DigestCacheOptions {
@@ -61,7 +64,10 @@ export class DigestCache implements KnownDigests {
     const row = this.#stored.get(source);
     if (row === undefined || stamp === undefined) return undefined;
     const isUnchanged =
-      row[2] === size && row[3] === stamp.inode && row[4] === stamp.mtimeMs && row[5] === stamp.ctimeMs;
+      row[2] === size &&
+      row[3] === stamp.inode &&
+      row[4] === Math.floor(stamp.mtimeMs) &&
+      row[5] === Math.floor(stamp.ctimeMs);
     return isUnchanged ? this.#use(row) : undefined;
   }
 
@@ -69,7 +75,7 @@ export class DigestCache implements KnownDigests {
     // A file system without inodes, or with fixed times as in a read-only image, cannot show that a file was replaced.
     if (stamp === undefined || stamp.inode === 0 || stamp.ctimeMs < TICK_MS) return;
     if (Math.max(stamp.mtimeMs, stamp.ctimeMs) >= this.#settledBefore) return;
-    this.#add([source, digest.hash, digest.size, stamp.inode, stamp.mtimeMs, stamp.ctimeMs]);
+    this.#add([source, digest.hash, digest.size, stamp.inode, Math.floor(stamp.mtimeMs), Math.floor(stamp.ctimeMs)]);
   }
 
   /** @param key determines the content, as the id of a git object does. It is not a path */

@@ -1,4 +1,4 @@
-import { hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { quote } from '../../../src/base/text.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import { longestFirst } from './places.ts';
@@ -89,12 +89,16 @@ export function timesScript(
   const newestFirst = sources
     .filter((entry) => entry.kind === 'file')
     .filter(({ path }) => !/(?:^|\/)(?:node_modules|site-packages)\//.test(path))
-    .map(({ path, stamp }) => ({ path, ms: (stamp?.mtimeMs ?? 0) - ageOf(path), ctimeMs: stamp?.ctimeMs }))
+    .map(({ path, stamp }) => ({ path, ms: (stamp?.mtimeMs ?? 0) - ageOf(path), ctimeMs: stamp?.ctimeMs ?? 0 }))
     .toSorted((a, b) => b.ms - a.ms);
   const words: string[] = [];
   // Go's index trusts the size and time of a file, so each state of the sources gets other times, up to 9 years earlier.
   // `ctimeMs` shows a change even where all files have a fixed time, as in a job.
-  const shiftSeconds = Number.parseInt(hash('sha256', JSON.stringify(newestFirst)).slice(0, 7), 16);
+  const state = createHash('sha256')
+    .update(newestFirst.map(({ path }) => path).join('\0'))
+    .update(new Float64Array(newestFirst.map(({ ms }) => ms)))
+    .update(new Float64Array(newestFirst.map(({ ctimeMs }) => ctimeMs)));
+  const shiftSeconds = Number.parseInt(state.digest('hex').slice(0, 7), 16);
   let seconds = INPUT_TIME / 1000 - shiftSeconds;
   for (const [at, { path, ms }] of newestFirst.entries()) {
     const isOlder = ms !== newestFirst[at - 1]?.ms;

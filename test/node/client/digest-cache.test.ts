@@ -53,7 +53,7 @@ describe('the cache of digests', () => {
     await waitUntil('the clock of the file system has advanced', () => {
       writeFileSync(file, 'new');
       utimesSync(file, 1, 1);
-      return statSync(file).ctimeMs === before ? null : true;
+      return statSync(file).ctimeMs >= before + 1 || null;
     });
     expect(await hashFolder()).toEqual(['file']);
   });
