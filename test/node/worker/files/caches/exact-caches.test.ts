@@ -29,6 +29,8 @@ async function openMachine(common: Partial<JobCache> = {}) {
     await caches.restore(job, work, never);
     return async (script: string) => {
       const output = execSync(script, { cwd: work, encoding: 'utf8' });
+      // The version of a cache is the time at which it was stored.
+      machine.core.replica.at += 1;
       expect(await caches.store(job, work, outcome)).toBeNull();
       return output;
     };
