@@ -7,11 +7,16 @@ interface Build {
   readonly actions: JobClasses;
   /** Its key in the order of turns. */
   turn: number;
+  /** An earlier turn that only this action may use. */
+  saved: { readonly turn: number; readonly action: QueuedJob } | null;
 }
 
 /**
  * The builds that have queued actions of one priority in one lane, in the order of their turns. A build goes to the end
  * when it arrives, and each time one of its actions leaves the queue.
+ *
+ * If that action has passed the oldest one of its build, the turn is saved for the oldest. Otherwise a build that keeps
+ * starting small actions would always be last when a scarce machine becomes free.
  *
  * The order is not stored, so it differs on a member that has loaded a snapshot. `apply` must not depend on it.
  */
@@ -20,9 +25,14 @@ export class BuildRota {
   readonly #inTurn = new SortedRun<JobClasses>();
   #lastTurn = 0;
 
-  /** The queued actions of each build, beginning with the build whose turn is next. */
-  get builds(): Pick<SortedRun<JobClasses>, 'head' | 'size'> {
-    return this.#inTurn;
+  /** The number of builds. */
+  get size(): number {
+    return this.#builds.size;
+  }
+
+  /** For each of the next turns, the actions that may use it. */
+  nextTurns(count: number): readonly JobClasses[] {
+    return this.#inTurn.head(count);
   }
 
   actionsOf(name: string): JobClasses {
@@ -36,8 +46,14 @@ export class BuildRota {
 
   remove(name: string, action: QueuedJob): void {
     const build = this.#find(name);
+    const oldest = build.actions.byFirst.first()?.jobs.first();
+    assert(oldest !== undefined, 'a build in the rota has a queued action');
     build.actions.remove(action);
     this.#inTurn.delete(build.turn);
+    if (build.saved?.action.id === action.id) {
+      this.#inTurn.delete(build.saved.turn);
+      build.saved = null;
+    } else if (build.saved === null && oldest.id !== action.id) this.#saveTurn(build, oldest);
     if (build.actions.byKey.size > 0) this.#putLast(build);
     else this.#builds.delete(name);
   }
@@ -49,10 +65,17 @@ export class BuildRota {
   }
 
   #open(name: string): Build {
-    const build = { actions: new JobClasses(), turn: 0 };
+    const build = { actions: new JobClasses(), turn: 0, saved: null };
     this.#builds.set(name, build);
     this.#putLast(build);
     return build;
+  }
+
+  #saveTurn(build: Build, action: QueuedJob): void {
+    const onlyAction = new JobClasses();
+    onlyAction.add(action);
+    this.#inTurn.insert(build.turn, onlyAction);
+    build.saved = { turn: build.turn, action };
   }
 
   #putLast(build: Build): void {

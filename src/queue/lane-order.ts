@@ -6,10 +6,10 @@ import type { JobClass } from './job-classes.ts';
 import type { Lane } from './lane.ts';
 
 /**
- * How many builds of a rota take turns in one round, which bounds its work. The others move up as these are served. If
+ * How many turns of a rota are considered in one round, which bounds its work. The others move up as these are used. If
  * none of these can start an action, the oldest action is next.
  */
-const BUILDS_PER_ROUND = 100;
+const TURNS_PER_ROUND = 100;
 
 /** The job of a lane whose turn it is. */
 export interface NextInLane {
@@ -19,7 +19,7 @@ export interface NextInLane {
   readonly key: number;
 }
 
-/** The remaining actions of each build, in the order of their turns. */
+/** For each turn in order, the remaining actions that may use it. */
 type OpenedRota = HeadsInOrder[];
 
 interface BuildTurn {
@@ -93,7 +93,7 @@ export class LaneOrder {
   }
 
   #open(shared: BuildRota): OpenedRota {
-    const rota = shared.builds.head(BUILDS_PER_ROUND).map(({ byFirst }) => new HeadsInOrder(byFirst.values()));
+    const rota = shared.nextTurns(TURNS_PER_ROUND).map(({ byFirst }) => new HeadsInOrder(byFirst.values()));
     this.#rotas.set(shared, rota);
     return rota;
   }

@@ -53,7 +53,7 @@ export class Lane {
   /** Returns the builds that take turns with the build of this job. Null: it is not an action, or there is no other. */
   rotaOf({ spec, plan }: QueuedJob): BuildRota | null {
     const rota = buildOf(spec) === null ? undefined : this.#rotas.get(priorityKey(plan));
-    return rota !== undefined && rota.builds.size > 1 ? rota : null;
+    return rota !== undefined && rota.size > 1 ? rota : null;
   }
 
   add(job: QueuedJob): void {
@@ -126,6 +126,6 @@ export class Lane {
     const rota = this.#rotas.get(key);
     assert(rota !== undefined, 'the priority of a queued action has a rota');
     rota.remove(build, action);
-    if (rota.builds.size === 0) this.#rotas.delete(key);
+    if (rota.size === 0) this.#rotas.delete(key);
   }
 }

@@ -14,6 +14,14 @@ function times<Value>(count: number, value: Value): Value[] {
   return Array.from({ length: count }, () => value);
 }
 
+const anyJob = fc
+  .record({
+    build: fc.constantFrom('a', 'b', 'c', null),
+    priority: fc.constantFrom(50, 50, 60),
+    resources: fc.record({ cpu: fc.constantFrom(1, 2) }),
+  })
+  .map(({ build, ...spec }) => (build === null ? spec : action(build, spec)));
+
 /** One machine, with jobs that are numbered in the order of their submission. */
 class Machine {
   readonly replica = TestReplica.founded();
@@ -78,6 +86,21 @@ describe('the builds of a project', () => {
     expect(machine.round()).toEqual([0, 4, 1]);
   });
 
+  it('take turns on a scarce machine, although one of them keeps starting actions elsewhere', () => {
+    const machine = new Machine(3);
+    const large = { resources: { cpu: 2 } };
+    machine.submit(large, ...times(2, action('a', large)), ...times(4, action('b', large)), ...times(8, action('a')));
+    let [runningLarge = 0, runningSmall = 0] = machine.round();
+    const started = times(4, null).map(() => {
+      machine.replica.system(ended(runningSmall, 1));
+      [runningSmall = 0] = machine.round();
+      machine.replica.system(ended(runningLarge, 1));
+      [runningLarge = 0] = machine.round();
+      return runningLarge;
+    });
+    expect(started).toEqual([1, 3, 2, 4]);
+  });
+
   it('do not pass a higher priority', () => {
     const machine = new Machine(4);
     machine.submit(action('a'), ...times(2, action('b', { priority: 60 })), action('c', { priority: 40 }));
@@ -122,14 +145,23 @@ describe('the builds of a project', () => {
     expect([4, 5, 6, 8].map(aheadOf)).toEqual([5, 1, 2, 8]);
   });
 
+  it('start every job once on a machine where not all fit', () => {
+    fc.assert(
+      fc.property(fc.array(anyJob, { maxLength: 30, size: 'max' }), (specs) => {
+        const machine = new Machine(5);
+        machine.submit(...specs);
+        const started = machine.round();
+        for (const job of started) {
+          machine.replica.system(ended(job, 1));
+          started.push(...machine.round());
+        }
+        expect(started.toSorted((a, b) => a - b)).toEqual([...specs.keys()]);
+      }),
+      { numRuns: randomRuns(25) },
+    );
+  });
+
   it('start every job once, and in the same order whether there is one round or many', () => {
-    const anyJob = fc
-      .record({
-        build: fc.constantFrom('a', 'b', 'c', null),
-        priority: fc.constantFrom(50, 50, 60),
-        resources: fc.record({ cpu: fc.constantFrom(1, 2) }),
-      })
-      .map(({ build, ...spec }) => (build === null ? spec : action(build, spec)));
     fc.assert(
       fc.property(fc.array(anyJob, { maxLength: 30, size: 'max' }), (specs) => {
         const [atOnce, oneByOne] = [new Machine(64), new Machine(64)];
