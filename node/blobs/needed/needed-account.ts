@@ -59,10 +59,7 @@ export class NeededAccount {
     this.#mayFit ||= isStale;
     const isIdle = set.size === 0;
     if (isIdle) this.#idleSince.set(set, this.#dependencies.clock());
-    // What made the account too large is gone, so the next job must not wait for an exact count.
-    if (this.#idleSince.size === this.#sets.size) this.#cutUntil = Number.NEGATIVE_INFINITY;
-    const isUseless = isIdle && (set.dropped === 0 || !set.isWhole);
-    if (isUseless || set.dropped > set.size + SURPLUS_DROPPED) this.#restart(set);
+    if ((isIdle && !this.#isWorthRemembering(set)) || set.dropped > set.size + SURPLUS_DROPPED) this.#restart(set);
     return isStale;
   }
 
@@ -101,7 +98,9 @@ export class NeededAccount {
       }
       if (isCut) this.#mayFit = false;
       await this.#readNew(isCut ? USES : uses);
-      this.#cutUntil = isCut && this.#isCut() ? clock() + this.#limits.neededRetryMs : Number.NEGATIVE_INFINITY;
+      // A set that has become idle meanwhile was counted although nothing needs it.
+      const isTooLarge = isCut && this.#isCut() && this.#idleSince.size === 0;
+      this.#cutUntil = isTooLarge ? clock() + this.#limits.neededRetryMs : Number.NEGATIVE_INFINITY;
     });
   }
 
@@ -122,6 +121,11 @@ export class NeededAccount {
         }
       }
     }
+  }
+
+  /** While exact counts are paused, an idle set would take the budget that the next job needs for its marks. */
+  #isWorthRemembering(set: NeededSet): boolean {
+    return set.dropped > 0 && set.isWhole && this.#dependencies.clock() >= this.#cutUntil;
   }
 
   /** A set without needs is removed. */

@@ -231,6 +231,18 @@ describe('what a project keeps', () => {
       expect(has(file('later'))).toBe(true);
     });
 
+    it('includes the trees of a new job right after the project was over its share', async () => {
+      const { folders, needed, has, submit, run } = setUpChain(3 * MB);
+      await run(folders.add([file('earlier')]));
+      const tooMuch = ['a/web', 'a/ops'].flatMap((project) => inputs(folders.add([file(project)]), project));
+      needed.change({ kind: 'some', added: [...blobsOf(textOf('layer')), ...tooMuch], dropped: [] });
+      await needed.mark();
+      needed.change({ kind: 'some', added: [], dropped: tooMuch });
+      submit(folders.add([file('later')]));
+      await needed.mark();
+      expect(has(file('later'))).toBe(true);
+    });
+
     it('includes a folder at once that was missing for the previous job', async () => {
       const { folders, run } = setUpChain();
       const root = folders.add([], [folders.add([file('late')], [], 'nowhere')]);
