@@ -98,8 +98,8 @@ export class ClusterStore {
   }
 
   /**
-   * The few small blobs of an action are read at once by other members: its inputs by that of the worker, and its outputs
-   * by that of the client. With three members, spare copies save these four requests, and usually need none of their own.
+   * Other members soon read the few small blobs of an action: the member of the worker reads its inputs, and the member of
+   * the client its outputs. With three members, a spare copy puts them on all, which makes these reads local.
    */
   #isWorthSpare(blobs: readonly HeldBlob[], { acknowledge }: BatchOptions): boolean {
     const { copies, limits } = this.#options;

@@ -10,7 +10,7 @@ export interface BlobAhead {
   readonly bytes: Uint8Array;
 }
 
-/** They take 4 bytes each. */
+/** The size of the table of sent blobs, for all workers together. A slot takes 4 bytes. */
 const SENT_SLOTS = 2 ** 20;
 
 /**
