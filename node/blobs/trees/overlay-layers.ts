@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Fault } from '../../../src/base/errors.ts';
 import { type ExtendedAttributes, loadExtendedAttributes } from '../../platform/fs/extended-attributes.ts';
 import type { OverlayFolders } from '../api/job-trees.ts';
+import { FILES_PER_TURN } from './file-cache.ts';
 import { below, ifExists, type Inspector, PLAIN_INSPECTOR } from './inspector.ts';
 import { relativeTo } from './job-folder.ts';
 import type { ScannedEntry } from './scan-folder.ts';
@@ -18,6 +19,11 @@ interface MergedFolder {
 const IS_ROOT = process.getuid?.() === 0;
 const OPAQUE = IS_ROOT ? 'trusted.overlay.opaque' : 'user.overlay.opaque';
 const REDIRECT = 'trusted.overlay.redirect';
+/**
+ * Under root, it names the input from which a file of the upper layer was copied. A later overlay would take the two for
+ * one file, even if their contents differ.
+ */
+const ORIGIN = 'trusted.overlay.origin';
 
 let loaded: Promise<ExtendedAttributes> | null = null;
 
@@ -72,8 +78,8 @@ export class OverlayLayers implements Inspector {
   }
 
   /**
-   * Moves all inputs that the job saw below a path into the upper layer, so that the folder there is complete by itself.
-   * Each step leaves the view as it is, so this can be repeated after a crash.
+   * Moves all inputs that the job saw below a path into the upper layer, so that the folder there is complete by itself
+   * and refers to no input. Each step leaves the view as it is, so this can be repeated after a crash.
    * @param onChange is called before the lower layer is changed
    * @throws a system error
    */
@@ -93,8 +99,11 @@ export class OverlayLayers implements Inspector {
       }
       this.#attributes.set(upper, OPAQUE, 'y');
     }
-    for (const entry of written) {
-      if (entry.isCharacterDevice() && isWhiteout(`${upper}/${entry.name}`)) unlinkSync(`${upper}/${entry.name}`);
+    for (const [at, entry] of written.entries()) {
+      const source = `${upper}/${entry.name}`;
+      if (entry.isCharacterDevice() && isWhiteout(source)) unlinkSync(source);
+      else this.#attributes.remove(source, ORIGIN);
+      if ((at + 1) % FILES_PER_TURN === 0) await nextTurn();
     }
     await nextTurn();
   }

@@ -4,6 +4,8 @@ export interface ExtendedAttributes {
   get(path: string, name: string): string | null;
   /** @throws a system error */
   set(path: string, name: string, value: string): void;
+  /** Does nothing if the file lacks the attribute. @throws a system error */
+  remove(path: string, name: string): void;
 }
 
 /** The longest attribute that is read here is a path. */
@@ -18,6 +20,7 @@ export async function loadExtendedAttributes(): Promise<ExtendedAttributes> {
     return: 'i32',
     arguments: ['string', 'string', 'buffer', 'u64', 'i32'],
   });
+  const erase = library.getFunction('lremovexattr', { return: 'i32', arguments: ['string', 'string'] });
   const value = Buffer.alloc(VALUE_BYTES);
   return {
     get(path, name) {
@@ -27,7 +30,15 @@ export async function loadExtendedAttributes(): Promise<ExtendedAttributes> {
     set(path, name, text) {
       const bytes = Buffer.from(text);
       if (write(path, name, bytes, BigInt(bytes.length), 0) === 0) return;
-      throw Object.assign(new Error(`the attribute ${name} of ${path} could not be set`), { code: 'EIO' });
+      throw failure(`the attribute ${name} of ${path} could not be set`);
+    },
+    remove(path, name) {
+      if (read(path, name, value, BigInt(value.length)) < 0 || erase(path, name) === 0) return;
+      throw failure(`the attribute ${name} of ${path} could not be removed`);
     },
   };
+}
+
+function failure(message: string): Error {
+  return Object.assign(new Error(message), { code: 'EIO' });
 }

@@ -87,8 +87,8 @@ export class KeptInputs {
   }
 
   /**
-   * Completes the caches of an attempt that has ended. Under root, an input folder that the job has moved into one is
-   * only a reference to the lower layer.
+   * Completes the caches of an attempt that has ended. Under root, the inputs that the job has moved into one still
+   * refer to the lower layer.
    * @throws as `JobTrees.detachFolders`
    */
   async completeCaches(attempt: AttemptKey, { caches = [] }: JobSpec): Promise<void> {

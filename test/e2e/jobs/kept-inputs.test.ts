@@ -171,6 +171,29 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
     expect(log).toBe('lib/c\nlib/cache/deep/b\nlib/deep/a\nlib/deep/b\n');
   });
 
+  it('are not taken for the file that an earlier job has moved into a cache', async () => {
+    const caches = [{ key: 'file', path: 'cache', mode: 'resident' }];
+    const inputs = { rootDigest: (await upload(PROJECT)).rootDigest, writable: true };
+    const move = `${IS_MOUNTED}; mkdir -p cache; mv lib/c cache/c; echo changed >cache/c`;
+    for (let job = 0; job < 3; job += 1)
+      expect(await run(move, { caches, inputs })).toMatchObject({ state: 'succeeded', log: '' });
+  });
+
+  it('can be renamed after the job has made their folders read-only', async () => {
+    const rename = `perl -e 'rename("lib", "moved") or die $!'`;
+    const { log } = await run(`${IS_MOUNTED}; chmod 555 lib lib/deep; ${rename}; stat -c '%a %n' moved moved/deep`);
+    expect(log).toBe('555 moved\n555 moved/deep\n');
+  });
+
+  it('get no further entry when the job renames a folder that it has given to another user', async () => {
+    const { image } = await startImageRegistry([system]);
+    const script = 'chown(1234, 1235, "lib/deep") or die $!; rename("lib/deep", "lib/moved"); print <lib/.[!.]*>';
+    expect(await run('', { image, isolation: undefined, command: ['perl', '-e', script] })).toMatchObject({
+      state: 'succeeded',
+      log: '',
+    });
+  });
+
   it('are not mounted where the upper layer would hide one', async () => {
     const { log } = await run('ls lib/deep', { caches: [{ key: 'moved', path: 'lib/deep' }] });
     expect(log).toBe('a\nb\n');

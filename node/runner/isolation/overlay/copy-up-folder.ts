@@ -33,8 +33,9 @@ async function moveByEntries(from: Buffer, to: Buffer): Promise<void> {
     await rmdir(from);
   } catch (error) {
     await moveEntries(target, source);
-    await source.chmod(mode);
     await rmdir(to);
+    // This comes last, because it fails for a folder that the job has given to another user.
+    await source.chmod(mode);
     throw error;
   }
   await target.chmod(mode);
@@ -48,7 +49,8 @@ async function moveEntries(source: FileHandle, target: FileHandle): Promise<void
     try {
       await rename(from, to);
     } catch (error) {
-      if (errorCode(error) !== 'EXDEV') throw error;
+      // A read-only folder cannot get another parent either.
+      if (errorCode(error) !== 'EXDEV' && errorCode(error) !== 'EACCES') throw error;
       await moveByEntries(from, to);
     }
   }

@@ -56,6 +56,8 @@ const MSG_CMSG_CLOEXEC = 0x4000_0000;
 const POLLIN = 1;
 const O_PATH = 0o10000000;
 const RESOLVE_IN_ROOT = 0x10n;
+/** All trapped renames and the starts of sandboxes wait while a path is looked up. */
+const LOOKUP_TRIES = 100;
 
 /** The sizes of structures of Linux on 64-bit processors, and the offsets of their fields. */
 const SOCK_FPROG = { bytes: 16, length: 0, filter: 8 } as const;
@@ -182,11 +184,11 @@ export async function loadTrapCalls(): Promise<TrapCalls> {
       how.writeBigUInt64LE(RESOLVE_IN_ROOT, OPEN_HOW.resolve);
       const opened = openSync(root, O_PATH);
       try {
-        for (;;) {
+        for (let tries = 1; ; tries += 1) {
           const result = syscall(SYS_OPENAT2, BigInt(opened), text.address, how, BigInt(how.length));
           if (result >= 0 || lastError() === 'EMFILE') return expect('openat2', result);
           // Linux does not follow `..` in a root while anything on the machine is being renamed or mounted.
-          if (lastError() !== 'EAGAIN') return null;
+          if (lastError() !== 'EAGAIN' || tries === LOOKUP_TRIES) return null;
         }
       } finally {
         closeSync(opened);
