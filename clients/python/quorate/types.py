@@ -67,9 +67,11 @@ class Cache(_Cache, total=False):
     fallback: list[str]
     """Key prefixes to try if no cache has the key. The newest match is used."""
     mode: Literal["both", "read", "write", "resident"]
-    """`read`: only restore the folder. `write`: only store it. `resident`: a machine passes the folder from job to job without copying it, and stores it only when it has grown. Default: `both`."""
+    """`read`: only restore the folder. `write`: only store it. `resident`: a machine passes on all changes to its next job, also those of a failed one, and stores the folder only when it has grown. Default: `both`."""
     on: Literal["succeeded", "failed", "finished"]
     """After which attempts the folder is stored. `finished`: after successful and failed ones, but not after cancelled, timed-out or lost ones. Default: `succeeded`."""
+    keepTimes: bool
+    """Restore the modification times and permission bits that the files had when they were stored. Otherwise files are older than all inputs. Not for resident caches."""
     ttl: str
     """How long the cache is kept after its last use. Default: 30d."""
 
