@@ -34,6 +34,21 @@ export async function askGit(folder: string, args: readonly string[]): Promise<s
   return output?.toString().replace(/\n$/, '') || null;
 }
 
+/** Runs git as on a runner: without the settings, attributes, filters and hooks of the user and of the system. */
+export function plainGit(folder: string, args: readonly string[], input = ''): Promise<Buffer> {
+  const env = {
+    HOME: '/dev/null',
+    XDG_CONFIG_HOME: '/dev/null',
+    GIT_CONFIG_GLOBAL: '/dev/null',
+    GIT_CONFIG_NOSYSTEM: '1',
+    GIT_CONFIG_COUNT: '0',
+    GIT_CONFIG_PARAMETERS: "'core.logAllRefUpdates=false' 'core.fsync=none'",
+    GIT_ATTR_NOSYSTEM: '1',
+    GIT_DEFAULT_REF_FORMAT: 'files',
+  };
+  return git(folder, args, { env, input });
+}
+
 /** For commands that list paths with `-z`. */
 export async function gitPaths(folder: string, args: readonly string[]): Promise<readonly string[]> {
   return (await git(folder, args)).toString().split('\0').slice(0, -1);

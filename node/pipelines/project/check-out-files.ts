@@ -5,8 +5,8 @@ import type { Digest } from '../../../src/content/cas/digest.ts';
 import { type ScannedEntry, stampOf } from '../../blobs/trees/scan-folder.ts';
 import type { KnownDigests } from '../../blobs/trees/tree-of-folder.ts';
 import type { DigestCache } from '../../client/digest-cache.ts';
-import { askGit } from '../../client/git.ts';
-import { type Contents, plainGit, scanWritten, temporaryFolder } from './scratch.ts';
+import { askGit, plainGit } from '../../client/git.ts';
+import { type Contents, scanWritten, temporaryFolder } from './scratch.ts';
 
 /** A file, symbolic link or submodule in a tree of git. */
 export interface GitEntry {

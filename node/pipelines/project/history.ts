@@ -1,12 +1,12 @@
 import { appendFile, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
-import { askGit, git } from '../../client/git.ts';
+import { askGit, git, plainGit } from '../../client/git.ts';
 import type { Checkout } from './checkout.ts';
 import { divideIndex } from './divide-index.ts';
 import type { PackCatalog } from './packs/pack-catalog.ts';
 import { type PackedHistory, packHistory } from './packs/pack-history.ts';
-import { borrowObjects, type Contents, emptyRepository, plainGit, scanWritten } from './scratch.ts';
+import { borrowObjects, type Contents, emptyRepository, scanWritten } from './scratch.ts';
 
 export interface HistoryRequest {
   /** The number of commits. 0: all commits, with all branches and tags. */

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ScannedEntry, scanFolder } from '../../blobs/trees/scan-folder.ts';
 import type { KnownDigests } from '../../blobs/trees/tree-of-folder.ts';
-import { git } from '../../client/git.ts';
+import { plainGit } from '../../client/git.ts';
 
 /** Files for jobs, and how they differ from those that GitLab would give them. */
 export interface Contents {
@@ -17,21 +17,6 @@ export interface Contents {
 
 export async function temporaryFolder(cleanup: AsyncDisposableStack): Promise<string> {
   return cleanup.use(await mkdtempDisposable(join(tmpdir(), 'quorate-pipeline-'))).path;
-}
-
-/** Runs git as on a runner: without the settings, attributes, filters and hooks of the user and of the system. */
-export function plainGit(folder: string, args: readonly string[], input = ''): Promise<Buffer> {
-  const env = {
-    HOME: '/dev/null',
-    XDG_CONFIG_HOME: '/dev/null',
-    GIT_CONFIG_GLOBAL: '/dev/null',
-    GIT_CONFIG_NOSYSTEM: '1',
-    GIT_CONFIG_COUNT: '0',
-    GIT_CONFIG_PARAMETERS: "'core.logAllRefUpdates=false' 'core.fsync=none'",
-    GIT_ATTR_NOSYSTEM: '1',
-    GIT_DEFAULT_REF_FORMAT: 'files',
-  };
-  return git(folder, args, { env, input });
 }
 
 /** @param id any object that it will have, which shows the hash function @returns its working tree */

@@ -3,10 +3,10 @@ import { copyFile, stat, utimes, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { errorMessage } from '../../../src/base/errors.ts';
 import type { DigestCache } from '../../client/digest-cache.ts';
-import { askGit, git } from '../../client/git.ts';
+import { askGit, git, plainGit } from '../../client/git.ts';
 import type { Repository } from '../config/config.ts';
 import { checkOutFiles, type GitEntry } from './check-out-files.ts';
-import { borrowObjects, type Contents, emptyRepository, plainGit, temporaryFolder } from './scratch.ts';
+import { borrowObjects, type Contents, emptyRepository, temporaryFolder } from './scratch.ts';
 
 /** The commit that a tree has in the place of a submodule. */
 export interface Gitlink {

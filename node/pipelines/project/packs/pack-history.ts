@@ -1,6 +1,5 @@
 import { forEachAtOnce } from '../../../../src/async/for-each-at-once.ts';
-import { git } from '../../../client/git.ts';
-import { plainGit } from '../scratch.ts';
+import { git, plainGit } from '../../../client/git.ts';
 import { type Candidate, chooseStoredPacks } from './choose-packs.ts';
 import type { PackCatalog, StoredPack } from './pack-catalog.ts';
 import { readPackIndex } from './pack-index.ts';
