@@ -7,7 +7,7 @@ import type { FolderSource } from './materialise.ts';
 import { EMPTY_OUTLINE, type Leaf, leavesOf, type Outline } from './outlines.ts';
 
 export interface FolderUpdateDependencies {
-  readonly kept: Pick<KeptFolders, 'findEqual' | 'findByOrigin' | 'take' | 'add'>;
+  readonly kept: Pick<KeptFolders, 'findEqual' | 'findByOrigin' | 'has' | 'take' | 'add'>;
   readonly source: Pick<FolderSource, 'read'>;
 }
 
@@ -18,6 +18,9 @@ export interface FolderUpdateOptions {
   readonly style: string;
   readonly signal: AbortSignal;
 }
+
+/** The folder from which a wanted one is made. */
+type Base = KeptFolder | 'present' | 'empty';
 
 /** Only this many of the kept folders with the same origin are compared with a wanted one. */
 const CANDIDATES_MAX = 8;
@@ -34,6 +37,8 @@ export class FolderUpdate {
   readonly #dependencies: FolderUpdateDependencies;
   readonly #options: FolderUpdateOptions;
   readonly #leaves = new Map<Outline, ReadonlyMap<string, Leaf>>();
+  /** By the ids of both folders. Each level of a tree compares the levels below it again. */
+  readonly #gains = new Map<string, number>();
   #steps = 0;
 
   constructor(dependencies: FolderUpdateDependencies, options: FolderUpdateOptions) {
@@ -50,15 +55,17 @@ export class FolderUpdate {
   async #provide(origin: string, present: Outline | undefined, wanted: Outline): Promise<void> {
     if (present?.id === wanted.id) return;
     await this.#pause();
-    const base = this.#placeBase(origin, present, wanted);
+    const base = await this.#placeBase(origin, present, wanted);
     if (base.id !== wanted.id) await this.#change(origin, base, wanted);
   }
 
   /** Puts the folder in place from which the wanted one takes the least work. @returns what it contains */
-  #placeBase(origin: string, present: Outline | undefined, wanted: Outline): Outline {
+  async #placeBase(origin: string, present: Outline | undefined, wanted: Outline): Promise<Outline> {
     const { kept } = this.#dependencies;
     const path = this.#options.root + origin;
-    const base = this.#chooseBase(origin, present, wanted);
+    let base = await this.#chooseBase(origin, present, wanted);
+    // Another job may have taken it meanwhile.
+    while (typeof base === 'object' && !kept.has(base)) base = await this.#chooseBase(origin, present, wanted);
     if (base === 'present' && present !== undefined) return present;
     if (present !== undefined) this.#setAside(origin, present);
     if (typeof base === 'object') {
@@ -70,23 +77,22 @@ export class FolderUpdate {
     return EMPTY_OUTLINE;
   }
 
-  #chooseBase(origin: string, present: Outline | undefined, wanted: Outline): KeptFolder | 'present' | 'empty' {
+  async #chooseBase(origin: string, present: Outline | undefined, wanted: Outline): Promise<Base> {
     const { kept } = this.#dependencies;
     const { style } = this.#options;
     const equal = kept.findEqual(style, wanted);
     if (equal !== undefined) return equal;
 
-    let best: KeptFolder | 'present' | 'empty' = 'empty';
+    let best: Base = 'empty';
     let bestGain = -1;
-    const consider = (candidate: KeptFolder | 'present', outline: Outline): void => {
-      const gain = this.#gainOf(outline, wanted);
-      if (gain <= bestGain) return;
+    const earlier = kept.findByOrigin(style, origin).slice(-CANDIDATES_MAX).toReversed();
+    for (const candidate of ['present' as const, ...earlier]) {
+      const outline = candidate === 'present' ? present : candidate.outline;
+      const gain = outline === undefined ? -1 : await this.#gainOf(outline, wanted);
+      if (gain <= bestGain) continue;
       best = candidate;
       bestGain = gain;
-    };
-    if (present !== undefined) consider('present', present);
-    const earlier = kept.findByOrigin(style, origin).slice(-CANDIDATES_MAX);
-    for (const folder of earlier.toReversed()) consider(folder, folder.outline);
+    }
     return best;
   }
 
@@ -95,8 +101,11 @@ export class FolderUpdate {
    * negative, the folder is worth more to the jobs that use it as it is, such as those with another toolchain. Its other
    * subfolders do not count, because they are kept.
    */
-  #gainOf(base: Outline, wanted: Outline): number {
-    if (base.id === wanted.id) return diskBytesOf(wanted);
+  async #gainOf(base: Outline, wanted: Outline): Promise<number> {
+    const pair = `${base.id} ${wanted.id}`;
+    const known = base.id === wanted.id ? diskBytesOf(wanted) : this.#gains.get(pair);
+    if (known !== undefined) return known;
+    await this.#pause();
     let gain = 0;
     for (const [name, leaf] of this.#leavesOf(base)) {
       const bytes = diskBytesOf({ entries: 1, bytes: 'digest' in leaf ? leaf.digest.size : 0 });
@@ -104,8 +113,9 @@ export class FolderUpdate {
     }
     for (const [name, folder] of base.folders) {
       const successor = wanted.folders.get(name);
-      if (successor !== undefined) gain += Math.max(0, this.#gainOf(folder, successor));
+      if (successor !== undefined) gain += Math.max(0, await this.#gainOf(folder, successor));
     }
+    this.#gains.set(pair, gain);
     return gain;
   }
 

@@ -92,6 +92,10 @@ export class KeptFolders {
     return [...(this.#byOrigin.get(keyOf(style, origin)) ?? [])];
   }
 
+  has(folder: KeptFolder): boolean {
+    return this.#all.has(folder);
+  }
+
   /** Moves a kept folder to a path. @throws a system error */
   take(folder: KeptFolder, path: string): void {
     this.#unlist(folder);

@@ -212,6 +212,13 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
     expect(attempts.at(-1)).toMatchObject({ exitCode: 127, reason: 'command not found: ./missing' });
   });
 
+  it('need not be large for a program to be found through a link to their path in the sandbox', async () => {
+    const path = newPath();
+    writeModel({ tool: file('echo found', 0o755), link: { kind: 'link', target: '/quorate/work/tool' } }, path);
+    const inputs = { rootDigest: await uploadFolder(client, path) };
+    expect((await run('', { command: ['./link'], inputs })).log).toBe('found\n');
+  });
+
   it('leave a cancelled job its grace period', async () => {
     const script = `${IS_MOUNTED}; trap 'sleep 0.3; echo ended; exit' TERM; echo started; while :; do sleep 0.1 || :; done`;
     const inputs = { rootDigest: (await upload(PROJECT)).rootDigest };

@@ -111,9 +111,19 @@ async function copyUpIfInput(fd: number, lowerLayer: string): Promise<void> {
     const opened = `/proc/self/fd/${fd}`;
     const path = posix.relative(ISOLATED_PATHS.work, readlinkSync(opened));
     if (path === '' || path.split('/').includes('..')) return;
-    if (!lstatSync(`${lowerLayer}/${path}`, { throwIfNoEntry: false })?.isDirectory()) return;
+    if (!hasFolder(lowerLayer, path)) return;
     await copyUpFolder(`${opened}/..`, posix.basename(path));
   } catch {
     // The folder is as it was, for example because the disk is full. The job gets the error of its own call.
   }
+}
+
+/** The symbolic links among the inputs are not followed, since they can lead anywhere on this machine. */
+function hasFolder(layer: string, path: string): boolean {
+  let reached = layer;
+  for (const name of path.split('/')) {
+    reached = `${reached}/${name}`;
+    if (!lstatSync(reached, { throwIfNoEntry: false })?.isDirectory()) return false;
+  }
+  return true;
 }

@@ -59,8 +59,8 @@ export function createSandboxes(dependencies: SandboxDependencies): Enclose {
     const path = wanted.env['PATH'] ?? '';
     const [name = ''] = command;
     const found = findProgram(name, wanted, layout);
-    // A symbolic link may lead from one layer of an overlay into the other, which only the sandbox can follow.
-    if (found.kind === 'notFound' && assignment.keptInputs === undefined) return refused(commandNotFound(name));
+    // A symbolic link among the inputs may lead to a path that exists only in the sandbox.
+    if (found.kind === 'notFound' && assignment.inputs === undefined) return refused(commandNotFound(name));
     let network: JobNetwork | null = null;
     try {
       const account = findSandboxAccount(assignment.user ?? null);
