@@ -325,8 +325,9 @@ export class Repair {
   }
 
   /** Whether a member that is full should evict for this blob. Other blobs would only displace each other in turn. */
-  async #isWorthRoom({ name, size }: IndexedBlob): Promise<boolean> {
-    return this.#dependencies.holders.selfLeaves || (await this.#dependencies.local.isNeeded(name, size));
+  async #isWorthRoom(blob: IndexedBlob): Promise<boolean> {
+    const { holders, local } = this.#dependencies;
+    return holders.selfLeaves || (await local.areNeeded([blob])).includes(true);
   }
 
   async #keepingOf({ name, lastUse }: IndexedBlob): Promise<Copy['keeping']> {
@@ -381,12 +382,11 @@ export class Repair {
     // If this node stays after all, the others may never learn that its copies were gone.
     if (holders.selfLeaves) return;
     const { surplusAfterMs, keepMs } = this.#options.limits;
-    const unused: PlacedBlob[] = [];
-    for (const placed of surplus) {
-      const idleMs = now() - placed.blob.lastUse;
-      // A negative value means that the blob must be kept until later and was not used since; the other holders keep it.
-      if (idleMs < 0 || (idleMs >= surplusAfterMs && !(await this.#isSpare(placed.blob)))) unused.push(placed);
-    }
+    const idle = surplus.filter(({ blob }) => now() - blob.lastUse >= surplusAfterMs);
+    // These must be kept until later and were not used since. The holders keep them.
+    const kept = surplus.filter(({ blob }) => blob.lastUse > now());
+    const spare = await this.#spareAmong(idle);
+    const unused = [...kept, ...idle.filter((placed) => !spare.has(placed))];
     const answers = await this.#queryHoldings(unused, keepMs);
     const removals = unused.map(async ({ blob: { name }, at }) => {
       const isConfirmed = at.every((id) => holders.stays(id) && answers.get(id)?.get(name) === 'here');
@@ -396,8 +396,11 @@ export class Repair {
   }
 
   /** A small copy lets this node answer cache hits alone. It stays only if an eviction could free its space. */
-  async #isSpare({ name, size }: IndexedBlob): Promise<boolean> {
-    return size <= this.#options.limits.spareCopyBytes && !(await this.#dependencies.local.isNeeded(name, size));
+  async #spareAmong(surplus: readonly PlacedBlob[]): Promise<ReadonlySet<PlacedBlob>> {
+    const small = surplus.filter(({ blob }) => blob.size <= this.#options.limits.spareCopyBytes);
+    if (small.length === 0) return new Set();
+    const needed = await this.#dependencies.local.areNeeded(small.map(({ blob }) => blob));
+    return new Set(small.filter((_, at) => needed[at] === false));
   }
 
   /**

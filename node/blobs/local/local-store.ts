@@ -166,10 +166,11 @@ export class LocalStore {
     this.#hooks = { ...STANDALONE_HOOKS, ...hooks };
   }
 
-  /** Whether the blob is protected from eviction, or that is not known. */
-  async isNeeded(name: BlobName, size: number): Promise<boolean> {
+  /** Whether each blob is protected from eviction, or that is not known. Finding out may ask other members. */
+  async areNeeded(blobs: readonly { readonly name: BlobName; readonly size: number }[]): Promise<readonly boolean[]> {
     const { needed } = this.#hooks;
-    return !(await needed.mark()) || needed.has(name, size);
+    const isKnown = await needed.mark();
+    return blobs.map(({ name, size }) => !isKnown || needed.has(name, size));
   }
 
   /** Blobs found to be damaged since the start. */

@@ -28,7 +28,7 @@ export interface SimStoreDependencies {
   readonly onRemoved: (name: BlobName) => void;
 }
 
-type Reading = 'stat' | 'sizes' | 'useAll' | 'use' | 'open' | 'openIfHere' | 'readManyUnused' | 'isNeeded';
+type Reading = 'stat' | 'sizes' | 'useAll' | 'use' | 'open' | 'openIfHere' | 'readManyUnused' | 'areNeeded';
 type Changing = 'put' | 'putMany' | 'pin' | 'remove' | 'reclaim';
 
 /** `LocalStore` in memory, with the real pins and eviction. An operation takes effect at some time before it returns. */
@@ -168,8 +168,8 @@ export class SimStore implements Pick<LocalStore, Reading | Changing> {
     return this.#io(() => isRemoved);
   }
 
-  async isNeeded(name: BlobName): Promise<boolean> {
-    return this.#parts.isNeeded(name);
+  async areNeeded(blobs: readonly { readonly name: BlobName }[]): Promise<readonly boolean[]> {
+    return blobs.map(({ name }) => this.#parts.isNeeded(name));
   }
 
   async reclaim(): Promise<void> {}

@@ -12,15 +12,15 @@ const BLOB = { name: nameOf(sample(1, 10)), size: 10, lastUse: 0, inline: true }
 const [FIRST, SECOND, SELF] = rankHolders(BLOB.name, ['a', 'b', 'c'] as NodeId[]) as [NodeId, NodeId, NodeId];
 
 /** This node has a surplus copy, and the holders have theirs. */
-function startRepair(use: 'needed' | 'unneeded' = 'needed') {
+function startRepair(use: 'needed' | 'unneeded' = 'needed', blobs = [BLOB]) {
   vi.useFakeTimers();
   const holders = new Holders(Date.now, { self: SELF, store: 's', copies: 2, goneAfterMs: 100 });
   const count = new CopyCount();
-  const have = vi.fn(async (_at: NodeId, _names: unknown, _keepMs: number) => ({ found: ['here'] }));
+  const have = vi.fn(async (_at: NodeId, _names: unknown, _keepMs: number) => ({ found: blobs.map(() => 'here') }));
   const remove = vi.fn(async () => false);
-  const index = { listAfter: async (after: unknown) => (after === null ? [BLOB] : []), rows: async () => [] };
-  const isNeeded = async () => use === 'needed';
-  const fakes = { local: { index, remove, isNeeded }, peers: { have } } as unknown as RepairDependencies;
+  const index = { listAfter: async (after: unknown) => (after === null ? blobs : []), rows: async () => [] };
+  const areNeeded = vi.fn(async (asked: readonly unknown[]) => asked.map(() => use === 'needed'));
+  const fakes = { local: { index, remove, areNeeded }, peers: { have } } as unknown as RepairDependencies;
   const repair = new Repair(
     { ...fakes, self: SELF, holders, count, logger: pino({ level: 'silent' }), clock: Date.now, now: Date.now },
     { copies: 2, limits: BLOB_LIMITS },
@@ -37,7 +37,7 @@ function startRepair(use: 'needed' | 'unneeded' = 'needed') {
     await running;
     vi.useRealTimers();
   });
-  return { have, remove, setMembers };
+  return { have, remove, areNeeded, setMembers };
 }
 
 test.each([
@@ -58,6 +58,12 @@ test('a small surplus copy stays as long as an eviction could take it', async ()
   await vi.advanceTimersByTimeAsync(BLOB_LIMITS.retryMs);
   expect(have).toHaveBeenCalled();
   expect(remove).not.toHaveBeenCalled();
+});
+
+test('a review finds out what jobs need once for a batch of spare copies', async () => {
+  const { areNeeded } = startRepair('unneeded', [BLOB, { ...BLOB }]);
+  await vi.advanceTimersByTimeAsync(BLOB_LIMITS.retryMs);
+  expect(areNeeded.mock.calls.map(([asked]) => asked.length)).toEqual([2]);
 });
 
 test('the review after a loss is repeated once', async () => {
