@@ -1,4 +1,5 @@
 import type { Stats } from 'node:fs';
+import { readFile, writeFile } from 'node:fs/promises';
 import type { Logger } from 'pino';
 import { errorMessage, Rejection } from '../../../src/base/errors.ts';
 import type { JobCache } from '../../../src/jobs/caches.ts';
@@ -68,11 +69,15 @@ export class JobCaches {
    * @returns a warning for the user, or null
    */
   async store(job: JobWithCaches, work: string, outcome: AttemptEnd['outcome']): Promise<string | null> {
-    const { folders, logger } = this.#dependencies;
+    const { logger } = this.#dependencies;
+    if (job.spec.caches === undefined) return null;
+    const earlierWarning = await readFile(storedMarkOf(work), 'utf8').catch(() => null);
+    if (earlierWarning !== null) return earlierWarning || null;
+
     const isPrivate = (folder: Stats): boolean => this.#isPrivate(job, folder);
     const problems: string[] = [];
     const keeps: KeepFolder[] = [];
-    for (const cache of job.spec.caches ?? []) {
+    for (const cache of job.spec.caches) {
       try {
         expectInside(cache.path);
         const isToStore = isStoredAfter(outcome, cache);
@@ -83,11 +88,22 @@ export class JobCaches {
         problems.push(`the cache ${cache.key} was not stored: ${errorMessage(err)}`);
       }
     }
-    for (const keep of keeps)
-      await keep().catch((err: unknown) => logger.info({ err, job: job.id }, 'a cache does not stay on this machine'));
+    const warning = problems.join('; ');
+    if (keeps.length > 0) await this.#keepFolders(job, work, keeps, warning);
+    return warning || null;
+  }
+
+  async #keepFolders(job: JobWithCaches, work: string, keeps: readonly KeepFolder[], warning: string): Promise<void> {
+    const { folders, logger } = this.#dependencies;
+    const report = (err: unknown): void => logger.info({ err, job: job.id }, 'a cache does not stay on this machine');
+    try {
+      await writeFile(storedMarkOf(work), warning, { flag: 'wx' });
+    } catch (err) {
+      return report(err);
+    }
+    for (const keep of keeps) await keep().catch(report);
     // Jobs can add folders much faster than the regular trimming would remove them.
-    if (keeps.length > 0) void folders.trim(Date.now());
-    return problems.length === 0 ? null : problems.join('; ');
+    void folders.trim(Date.now());
   }
 
   async #restore(used: CacheOfJob, signal: AbortSignal): Promise<void> {
@@ -116,6 +132,14 @@ export class JobCaches {
     const isIsolated = (isolationOf(spec) ?? 'process') !== 'process';
     return uid === process.getuid?.() || isIsolated || this.#options.jobUser === null;
   }
+}
+
+/**
+ * A file with the warning of an attempt whose caches are stored. A node that restarts before the end of the attempt is
+ * committed would otherwise store them again, after their folders have been taken away.
+ */
+function storedMarkOf(work: string): string {
+  return `${work}.stored`;
 }
 
 /** An attempt that was stopped from outside may have left its caches half written. */

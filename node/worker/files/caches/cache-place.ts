@@ -39,15 +39,15 @@ export async function moveInto({ work, cache: { path } }: CacheOfJob, folder: st
   });
 }
 
-/** Whether any output of the job is in the folder of the cache. @throws as `findOutputs` */
+/** Whether any output of the job needs the folder of the cache. @throws as `findOutputs` */
 export async function hasOutputs({ job, work, cache }: CacheOfJob): Promise<boolean> {
   const root = await realpath(work);
   const prefix = join(root, ...namesOfPath(cache.path), '/');
   const places = { work: root, outputs: null, patterns: job.spec.outputs ?? [], isIsolated: true } as const;
   for await (const entry of findOutputs(places)) {
-    // The path of an output may lead through a link, but its source does not.
-    const source = entry.kind === 'file' ? entry.source : join(root, entry.path, '/');
-    if (source.startsWith(prefix)) return true;
+    // A link may lead into the cache or out of it, so both the path of an output and its source count.
+    if (join(root, entry.path, '/').startsWith(prefix)) return true;
+    if (entry.kind === 'file' && entry.source.startsWith(prefix)) return true;
   }
   return false;
 }

@@ -39,17 +39,24 @@ export interface CacheOfJob {
   readonly work: string;
 }
 
+const HOUR_MS = 60 * 60_000;
 /**
- * A job that only writes a cache does not notice that it has lost blobs. So a member sends all its files this often, and
- * otherwise only new ones. That saves three quarters of storing `node_modules` again, and an eighth of its pipeline.
+ * A job that does not fetch a cache cannot notice that the cluster has lost some of its blobs. So a machine sends all
+ * files this often, and otherwise only new ones. That saves three quarters of storing `node_modules` again.
  */
-const COMPLETE_STORE_EVERY_MS = 60 * 60_000;
+const COMPLETE_STORE_EVERY_MS = {
+  /** No job that stores this cache ever fetches it. */
+  writeOnly: HOUR_MS,
+  /** Only the jobs of a machine that has the folder do not fetch it. */
+  readAndWritten: 24 * HOUR_MS,
+};
 
 /** The caches as the cluster stores them: trees with a name. */
 export class StoredCaches {
   readonly #dependencies: StoredCachesDependencies;
   readonly #options: StoredCachesOptions;
-  /** When this machine has last sent all files of a cache, by project and key. */
+  readonly #startedAt = Date.now();
+  /** When this machine has last sent all files of a cache, by `completeKey`. */
   readonly #completeAt = new LRUCache<string, number>({ max: LIMITS.machineCaches });
   /** The digests of caches that could not be fetched, and so may lack blobs. */
   readonly #suspect = new Set<string>();
@@ -81,10 +88,7 @@ export class StoredCaches {
 
   /** Delays the expiry of the cache if it is already stored with this digest. @returns null if it must be stored */
   async renew(used: CacheOfJob, digest: string): Promise<ContentName | null> {
-    const current = await this.current(used);
-    if (current?.digest !== digest || current.ttlMs !== ttlMsOf(used.cache) || this.isSuspect(current)) return null;
-    this.#dependencies.names.recordUse(current);
-    return current;
+    return this.#isCompleteStoreDue(used) ? null : await this.#renewName(used, digest);
   }
 
   /**
@@ -96,15 +100,14 @@ export class StoredCaches {
   async store(used: CacheOfJob, attributes: Listing | null): Promise<string> {
     const { job, cache } = used;
     const before = await this.current(used);
-    const key = `${job.plan.project} ${cache.key}`;
-    const isWhole = before !== null && !this.isSuspect(before) && (cache.mode !== 'write' || this.#isKnownWhole(key));
+    const isWhole = before !== null && !this.isSuspect(before) && !this.#isCompleteStoreDue(used);
     const { root, bytes } = await this.#putTree(used, attributes, isWhole ? parseName(before.digest) : null);
     const digest = formatName(root);
     const named = { project: job.plan.project, name: cache.key, digest, bytes, ttlMs: ttlMsOf(cache) };
-    const isNamed = cache.mode !== 'resident' && (await this.renew(used, digest)) !== null;
+    const isNamed = cache.mode !== 'resident' && (await this.#renewName(used, digest)) !== null;
     if (!isNamed) await this.#dependencies.names.set(named, job.id);
     if (before !== null && !isWhole) this.#suspect.delete(before.digest);
-    if (!isWhole) this.#completeAt.set(key, Date.now());
+    if (!isWhole) this.#completeAt.set(completeKey(used), Date.now());
     return digest;
   }
 
@@ -128,9 +131,21 @@ export class StoredCaches {
     return true;
   }
 
-  #isKnownWhole(key: string): boolean {
-    const completeAt = this.#completeAt.get(key) ?? -Infinity;
-    return this.#options.role === 'member' && Date.now() - completeAt < COMPLETE_STORE_EVERY_MS;
+  #isCompleteStoreDue(used: CacheOfJob): boolean {
+    const { mode } = used.cache;
+    const completeAt = this.#completeAt.get(completeKey(used));
+    if (mode === 'resident') return false;
+    if (mode !== 'write') return Date.now() - (completeAt ?? this.#startedAt) >= COMPLETE_STORE_EVERY_MS.readAndWritten;
+    if (this.#options.role === 'worker' || completeAt === undefined) return true;
+    return Date.now() - completeAt >= COMPLETE_STORE_EVERY_MS.writeOnly;
+  }
+
+  /** @returns null unless the key of the cache names this digest already */
+  async #renewName(used: CacheOfJob, digest: string): Promise<ContentName | null> {
+    const current = await this.current(used);
+    if (current?.digest !== digest || current.ttlMs !== ttlMsOf(used.cache) || this.isSuspect(current)) return null;
+    this.#dependencies.names.recordUse(current);
+    return current;
   }
 
   /** @param stored a tree whose blobs need not be stored again */
@@ -170,6 +185,10 @@ export class StoredCaches {
   #openFolders(): TreeFolders {
     return new TreeFolders((name) => readDirectory(this.#dependencies.blobs, name));
   }
+}
+
+function completeKey({ job, cache }: CacheOfJob): string {
+  return `${job.plan.project} ${cache.key}`;
 }
 
 function ttlMsOf({ ttl = CACHE_TTL }: JobCache): number {

@@ -46,7 +46,7 @@ describe('the caches of jobs', () => {
     expect((await lstat(file)).mode & 0o777).toBe(0o755);
     expect(await readFile(file, 'utf8')).toBe('#!/bin/sh');
     await writeFile(file, 'changed');
-    expect((await readdir(folder)).toSorted()).toEqual(['files', 'first', 'second']);
+    expect((await readdir(folder)).toSorted()).toEqual(['files', 'first', 'first.stored', 'second']);
   });
 
   it('are older than the inputs, so that no program considers a cached result up to date', async () => {
@@ -124,9 +124,10 @@ describe('the caches of jobs', () => {
     await caches.restore(jobWith(wanted, 'another'), other, never);
     for (const key of ['deps-2 (protected)', 'deps-2-protected (server)'])
       await caches.restore(jobWith(wanted.map((one) => ({ ...one, key }))), other, never);
-    await mkdir(join(first, 'deps'));
-    await writeFile(join(first, 'deps/a'), 'a');
-    await caches.store(jobWith([{ key: 'main (protected)', path: 'deps' }]), first, 'succeeded');
+    const main = await makeWork('main');
+    await mkdir(join(main, 'deps'));
+    await writeFile(join(main, 'deps/a'), 'a');
+    await caches.store(jobWith([{ key: 'main (protected)', path: 'deps' }]), main, 'succeeded');
     await caches.restore(jobWith([{ key: 'branch', path: 'deps', fallback: ['main'] }]), other, never);
     expect([await readdir(same), await readdir(other)]).toEqual([['deps'], []]);
   });
@@ -172,9 +173,9 @@ describe('the caches of jobs', () => {
   it('are written to the state only when they have changed', async () => {
     const { caches, core, makeWork } = await openCaches();
     const job = jobWith([{ key: 'k', path: 'deps' }]);
-    const work = await makeWork('work');
     const changes = [];
     for (const text of ['a', 'a', 'b']) {
+      const work = await makeWork(randomUUID());
       await mkdir(join(work, 'deps'));
       await writeFile(join(work, 'deps/a'), text);
       await caches.store(job, work, 'succeeded');
@@ -244,7 +245,7 @@ describe('a job runs without a cache', () => {
     await caches.restore(job, next, never);
     expect(logged()).toContain('a job starts without a cache');
     expect(await readdir(outside)).toEqual([]);
-    expect((await readdir(folder)).toSorted()).toEqual(['files', 'next', 'outside']);
+    expect((await readdir(folder)).toSorted()).toEqual(['files', 'first.stored', 'next', 'outside']);
     if (kind === 'taken') expect(await readFile(join(next, 'deep/deps/a'), 'utf8')).toBe('input');
   });
 });

@@ -1,10 +1,11 @@
 import { execSync } from 'node:child_process';
 import { chown, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { JobCache } from '../../../../../src/jobs/caches.ts';
 import type { AttemptEnd } from '../../../../../src/jobs/job.ts';
 import { jobId } from '../../../../src/builders.ts';
+import { FakeBlobs } from '../../../server/http/fake-blobs.ts';
 import { jobWith, never, openCaches } from '../open-caches.ts';
 
 const FILL = `mkdir -p deps/lib; cd deps; echo one >lib/a; echo two >lib/b; ln -s lib/a link; seq 50000 >large
@@ -155,6 +156,41 @@ describe('the folder of a cache', () => {
     expect(await readdir(kept)).toEqual([]);
     await run(': >report.xml', { spec: { outputs: ['**/*.xml'] } });
     expect(await readdir(kept)).toHaveLength(1);
+  });
+
+  it('is left to a job whose outputs are behind a link in it', async () => {
+    const { run, kept } = await openMachine();
+    await run(`${FILL}; : >../report; ln -s .. up`, { spec: { outputs: ['deps/up/report'] } });
+    expect(await readdir(kept)).toEqual([]);
+  });
+
+  it('is not missed when a restarted node ends the attempt again', async () => {
+    const { caches, start, makeWork, names, kept } = await openMachine();
+    const job = jobWith(['deps/lib', 'deps', 'absent'].map((path) => ({ key: path, path })));
+    const work = await makeWork('work');
+    execSync(FILL, { cwd: work });
+    const warning = await caches.store(job, work, 'succeeded');
+    const stored = names();
+    expect(warning).toMatch(/^the cache absent was not stored[^;]*$/);
+    expect(await readdir(kept)).toHaveLength(1);
+    expect(await (await start()).caches.store(job, work, 'succeeded')).toBe(warning);
+    expect(names()).toEqual(stored);
+  });
+
+  it.each([':', 'date +%N >deps/new'])('replaces lost blobs within a day of jobs that run `%s`', async (script) => {
+    const { run, fake, counts } = await openMachine();
+    vi.useFakeTimers({ toFake: ['Date'] });
+    onTestFinished(() => void vi.useRealTimers());
+    await run(FILL);
+    const lost = new FakeBlobs().add(Buffer.from('one\n'));
+    fake.stored.delete(lost);
+    const isStored = [];
+    for (const hours of [20, 5]) {
+      vi.setSystemTime(Date.now() + hours * 60 * 60_000);
+      await run(script);
+      isStored.push(fake.stored.has(lost));
+    }
+    expect([isStored, counts().fetches]).toEqual([[false, true], 0]);
   });
 
   it.runIf(process.getuid?.() === 0)('is stored but not kept if processes of another user can reach it', async () => {
