@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { chmodSync, mkdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { ISOLATED_PATHS } from '../../platform/attempts/attempt-layout.ts';
-import type { FolderRenames } from '../isolation/overlay/input-overlay.ts';
 import type { Enclose, FoundIsolation, TrialJob, TryEnclosure } from './enclosure.ts';
 import { DEFAULT_PATH } from './job-environment.ts';
 
@@ -51,17 +50,16 @@ export interface Trial {
 
 /**
  * Tries an isolation with an overlay, and only if that fails also without.
- * @param renames as `chooseFolderRenames` has found them
+ * @param whyNoOverlay what is known to prevent one, or null
  * @returns a string if the isolation does not work at all, as `tryPromises` does
  * @throws a system error
  */
 export async function tryIsolation(
   tryEnclosure: TryEnclosure,
   trial: Trial,
-  renames: FolderRenames,
+  whyNoOverlay: string | null,
 ): Promise<Pick<FoundIsolation, 'overlay'> | string> {
-  const whyNot =
-    renames.kind === 'impossible' ? renames.reason : await tryPromises(tryEnclosure, { ...trial, hasOverlay: true });
+  const whyNot = whyNoOverlay ?? (await tryPromises(tryEnclosure, { ...trial, hasOverlay: true }));
   if (whyNot === null) return { overlay: true };
   return (await tryPromises(tryEnclosure, trial)) ?? { overlay: whyNot };
 }

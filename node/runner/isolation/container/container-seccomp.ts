@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Logger } from 'pino';
 import { createMakeMemoryFile } from '../../system/memory-file.ts';
+import { RENAME_CALLS } from '../overlay/rename-calls.ts';
 import { AF_VSOCK, NEW_NAMESPACES, REFUSED_CALLS, TIOCLINUX, TIOCSTI } from '../sandbox/sandbox-seccomp.ts';
 import { compileSeccomp, type SeccompArgument, type SeccompProfile, type SeccompRule } from './compile-seccomp.ts';
 import type { ContainerRuntime } from './container-programs.ts';
@@ -101,6 +102,15 @@ export function readSeccompProfile(capabilities: readonly string[], path: string
         ...(errnoRet === undefined ? {} : { errnoRet }),
       })),
   };
+}
+
+/** Passes each rename to a listener, as `renameFilter` does. @param listenerPath the socket to which the runtime sends the listener */
+export function notifyOfRenames(profile: SeccompProfile, listenerPath: string): SeccompProfile {
+  const isOther = (name: string): boolean => !RENAME_CALLS.some((call) => call === name);
+  const others = profile.syscalls
+    .map((rule) => ({ ...rule, names: rule.names.filter(isOther) }))
+    .filter(({ names }) => names.length > 0);
+  return { ...profile, listenerPath, syscalls: [...others, { names: RENAME_CALLS, action: 'SCMP_ACT_NOTIFY' }] };
 }
 
 function readProfile(path: string): Profile | null {

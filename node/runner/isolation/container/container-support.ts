@@ -7,13 +7,12 @@ import { tryIsolation } from '../../launch/isolation-promises.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { ContainerImages } from '../../protocol/ports.ts';
 import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
-import { type FolderRenames, isOnOverlay } from '../overlay/input-overlay.ts';
-import { notifyOfRenames } from '../overlay/rename-calls.ts';
+import { type FolderRenames, isOnOverlay, whyNoOverlay } from '../overlay/input-overlay.ts';
 import type { SeccompProfile } from './compile-seccomp.ts';
 import { CAPABILITIES, CAPABILITY_BITS } from './container-config.ts';
 import { findEngine, findRuntime } from './container-programs.ts';
 import type { ContainerRoot } from './container-root.ts';
-import { prepareSeccomp, readSeccompProfile } from './container-seccomp.ts';
+import { notifyOfRenames, prepareSeccomp, readSeccompProfile } from './container-seccomp.ts';
 import { createRootStages, type MakeStage } from './container-stage.ts';
 import { type ContainerDependencies, createContainers } from './container.ts';
 import { GpuAllocator } from './gpu-devices.ts';
@@ -101,7 +100,7 @@ async function ifWorking(
     dependencies.makeStage({ ...rest, job: { ...job, shared: [...job.shared, ...programs] } });
   const enclose = createContainers({ ...dependencies, networks: usedOnce(dependencies.networks), remover, makeStage });
   const trial = { isolation: 'image', enclose, capabilities: CAPABILITY_BITS, images: emptyImage } as const;
-  const tried = await tryIsolation(tryEnclosure, trial, dependencies.renames);
+  const tried = await tryIsolation(tryEnclosure, trial, whyNoOverlay(dependencies.renames));
   if (typeof tried === 'string') return `a trial failed, see docs/operations/isolation-setup.md (${tried})`;
   return { ...tried, enclose: createContainers(dependencies) };
 }

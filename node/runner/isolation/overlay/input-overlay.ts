@@ -46,6 +46,11 @@ export async function chooseFolderRenames(folder: string): Promise<FolderRenames
   return typeof trap === 'string' ? { kind: 'impossible', reason: trap } : { kind: 'byTrap', trap };
 }
 
+/** Null if it may be possible, which a trial shows. */
+export function whyNoOverlay(renames: FolderRenames): string | null {
+  return renames.kind === 'impossible' ? renames.reason : null;
+}
+
 /** Such a file system cannot hold the upper layer of another overlay. @throws a system error */
 export function isOnOverlay(folder: string): boolean {
   return statfsSync(folder).type === OVERLAY_FILE_SYSTEM;

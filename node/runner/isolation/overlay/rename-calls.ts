@@ -10,10 +10,9 @@ import {
   NUMBER,
   unless,
 } from '../../system/seccomp-filter.ts';
-import type { SeccompProfile } from '../container/compile-seccomp.ts';
 
-const NAMES = ['rename', 'renameat', 'renameat2'] as const;
-type RenameCall = (typeof NAMES)[number];
+export const RENAME_CALLS = ['rename', 'renameat', 'renameat2'] as const;
+type RenameCall = (typeof RENAME_CALLS)[number];
 
 /** The numbers of these system calls, by architecture. */
 const NUMBERS: ReadonlyMap<number, ReadonlyMap<number, RenameCall>> = new Map([
@@ -35,15 +34,6 @@ export function renameFilter(): Uint8Array {
   return encodeFilter([...blocks, give(ALLOW)]);
 }
 
-/** The same for the profile of a container. @param listenerPath the socket to which the runtime sends the listener */
-export function notifyOfRenames(profile: SeccompProfile, listenerPath: string): SeccompProfile {
-  const isOther = (name: string): boolean => !NAMES.some((call) => call === name);
-  const others = profile.syscalls
-    .map((rule) => ({ ...rule, names: rule.names.filter(isOther) }))
-    .filter(({ names }) => names.length > 0);
-  return { ...profile, listenerPath, syscalls: [...others, { names: NAMES, action: 'SCMP_ACT_NOTIFY' }] };
-}
-
 function byNumber(numbers: Partial<Record<RenameCall, number>>): ReadonlyMap<number, RenameCall> {
-  return new Map(NAMES.flatMap((name) => (numbers[name] === undefined ? [] : [[numbers[name], name] as const])));
+  return new Map(RENAME_CALLS.flatMap((name) => (numbers[name] === undefined ? [] : [[numbers[name], name] as const])));
 }

@@ -4,7 +4,7 @@ import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import { findCommand } from '../../system/find-command.ts';
 import { createMakeMemoryFile } from '../../system/memory-file.ts';
 import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
-import type { FolderRenames } from '../overlay/input-overlay.ts';
+import { type FolderRenames, whyNoOverlay } from '../overlay/input-overlay.ts';
 import { ENV, SETPRIV } from '../users/job-account.ts';
 import { createOpenOwner } from './sandbox-commands.ts';
 import { seccompProgram } from './sandbox-seccomp.ts';
@@ -46,7 +46,11 @@ export async function detectSandboxes(
     renames,
   };
   const enclose = createSandboxes({ ...dependencies, networks: usedOnce(networks) });
-  const tried = await tryIsolation(tryEnclosure, { isolation: 'sandbox', enclose, capabilities: 0n }, renames);
+  const tried = await tryIsolation(
+    tryEnclosure,
+    { isolation: 'sandbox', enclose, capabilities: 0n },
+    whyNoOverlay(renames),
+  );
   return typeof tried === 'string' ? explain(tried) : { ...tried, enclose: createSandboxes(dependencies) };
 }
 
