@@ -69,7 +69,7 @@ export function isolationFinding(isolation: 'sandbox' | 'image', facts: JobFacts
 
 function workingFinding(isolation: 'sandbox' | 'image', { tried, start }: JobFacts): Finding {
   const overlay = tried.overlays?.[isolation];
-  if (typeof overlay !== 'string') return ok(isolation, `${JOB[isolation]} ran`);
+  if (typeof overlay !== 'string') return ok(isolation, `${JOB[isolation]} ran, with its inputs on an overlay`);
   return warning(
     isolation,
     `${JOB[isolation]} ran, but large inputs are written anew for each job, because they cannot be mounted as an overlay: ${overlay}`,

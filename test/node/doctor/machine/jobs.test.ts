@@ -37,6 +37,12 @@ it('a missing isolation is a problem only if --isolation names it', () => {
   expect(sandbox({ runner: runnerOf({ isolation: ['process'] }) })).toMatch(/^skipped/);
 });
 
+it('an isolation that cannot mount inputs is a warning with the cause', () => {
+  expect(sandbox({ tried: { ...WORKS, overlays: { sandbox: true } } })).toMatch(/^ok: .*on an overlay/);
+  const tried = { ...WORKS, overlays: { sandbox: 'no such device' } };
+  expect(sandbox({ tried })).toMatch(/^warning: .*anew for each job.*: no such device.*--data FOLDER$/);
+});
+
 it('a trial that did not end has not passed', () => {
   expect(sandbox({ tried: { isolations: ['process'], missing: {} } })).toMatch(/^skipped/);
 });
