@@ -142,10 +142,12 @@ async function hasManyObjects(checkout: Checkout): Promise<boolean> {
 async function fetchRefs(copy: string, source: string, wanted: readonly string[]): Promise<void> {
   const [config, packs] = [join(copy, '.git/config'), join(copy, '.git/objects/pack')];
   const settings = await readFile(config);
+  // A filter needs a remote with a name. Git must not fetch missing objects from it on demand: from a shallow source, each
+  // such fetch starts another one without end. Only those fetches use the program of the remote.
+  const remote = ['-c', `remote.source.url=${source}`, '-c', 'remote.source.uploadpack=false'];
   const [objects] = await Promise.all([
     git(source, ['rev-parse', '--git-path', 'objects']),
-    // A filter needs a remote with a name.
-    git(copy, ['-c', `remote.source.url=${source}`, ...FETCH, '--filter=tree:0', 'source', ...wanted]),
+    git(copy, [...remote, ...FETCH, '--filter=tree:0', 'source', ...wanted]),
   ]);
   // The filter has made the copy a partial clone.
   await writeFile(config, settings);

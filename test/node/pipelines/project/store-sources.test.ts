@@ -160,6 +160,17 @@ describe('the history of a large repository', () => {
     expect((await upload(2)).bytes).toBeLessThan(SMALL_UPLOAD_BYTES);
   });
 
+  it.each([1, 5, 0])('is that of a shallow clone that is fetched to the depth %i', async (depth) => {
+    const { path, git, change, upload, startJob } = await repository();
+    for (const text of ['second', 'third']) change(text);
+    git('tag', '--message', 'New', 'new');
+    const clone = await projectFolder({});
+    clone.git('clone', '--depth=2', `file://${path}`, '.');
+    const run = await startJob(await upload(depth, { directory: clone.path }));
+    expect(run('git fsck; git tag; git log --format=%s')).toBe(depth === 1 ? 'new\nthird' : 'new\nthird\nsecond');
+    expect((await upload(depth, { directory: clone.path })).bytes).toBeLessThan(SMALL_UPLOAD_BYTES);
+  });
+
   it.each([2, 0])('has nothing of other branches, stashes or amended commits at the depth %i', async (depth) => {
     const { git, write, change, upload, startJob } = await repository();
     const secrets: string[] = [];
