@@ -67,7 +67,8 @@ function folderWith(digest: Digest): Uint8Array {
 }
 
 async function workWith(files: Record<string, string | Uint8Array>): Promise<string> {
-  const work = await memoryFolder();
+  const work = join(await memoryFolder(), 'work');
+  mkdirSync(work);
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(join(work, path)), { recursive: true });
     writeFileSync(join(work, path), content);
