@@ -85,7 +85,7 @@ export function withInputOverlay(
       release?.();
     },
     // The node must not collect the outputs while a folder is half moved.
-    settle: (done) => (copiesEnded === undefined ? settle(done) : void copiesEnded.then(() => settle(done))),
+    settle: (report) => (copiesEnded === undefined ? settle(report) : void copiesEnded.then(() => settle(report))),
   };
 }
 
