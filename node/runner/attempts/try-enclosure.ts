@@ -11,7 +11,7 @@ import { type AttemptResult, startAttempt, type StartDependencies } from './star
 
 /** Long enough for a machine that is starting and has much else to do. */
 const TRIAL_MS = 90_000;
-const KEY = { job: '00000000-0000-7000-8000-000000000000' as JobId, attempt: 1 };
+const JOB = '00000000-0000-7000-8000-000000000000' as JobId;
 /** A trial has no devices. */
 const START = { path: null, graceMs: 0, openOutputMs: 1_000, deviceRecords: '' };
 
@@ -28,14 +28,18 @@ export function createTryEnclosure(dependencies: TrialDependencies, root: string
   // The remover starts a thread, which most runner processes do not need yet.
   const remove = (folder: string) =>
     rm(folder, { recursive: true, force: true }).catch(() => void dependencies.remover.remove(folder));
+  let trials = 0;
   return async (name, enclose, describe) => {
+    // Trials run at the same time, and the mounts of an attempt are known by its key.
+    trials += 1;
+    const key = { job: JOB, attempt: trials };
     const folder = `${root}/trial-${name}`;
-    const layout = attemptLayout(folder, KEY);
+    const layout = attemptLayout(folder, key);
     await remove(folder);
     try {
       mkdirSync(layout.root, { recursive: true, mode: OWN_FOLDER_MODE });
       completeFolder(layout, 'bare', 'wanted');
-      const assignment = { ...KEY, timeoutMs: null, idleTimeoutMs: null, ...describe(folder) };
+      const assignment = { ...key, timeoutMs: null, idleTimeoutMs: null, ...describe(folder) };
       const problem = await run(
         { ...dependencies, enclosures: new Map([[assignment.isolation, enclose]]) },
         assignment,

@@ -7,13 +7,7 @@ import { searchProcesses } from '../../../../node/runner/processes/process-searc
 import { chooseMakePipe } from '../../../../node/runner/system/make-pipe.ts';
 import { silent as logger, tempDataDir } from '../support.ts';
 
-it.each([
-  [['sh', '-c', 'echo seen | tee $QUORATE_OUTPUTS/file'], null],
-  [['sh', '-c', 'echo no mounts >&2; exit 1'], 'no mounts'],
-  [['sh', '-c', 'kill -KILL $$'], 'it ended with SIGKILL'],
-  [['no-such-program'], 'command not found: no-such-program'],
-])('a trial of %j has the problem %j, and leaves no files', async (command, problem) => {
-  const root = tempDataDir();
+async function openTrials(root: string) {
   const launcher = await chooseLauncher({ logger }, { prefer: 'node' });
   const remover = { remove: () => expect.fail('its files are those of this user') };
   const dependencies = {
@@ -23,9 +17,29 @@ it.each([
     processes: searchProcesses({ launcher }),
     makePipe: await chooseMakePipe(),
   };
-  const job = { isolation: 'process', spec: { command }, env: {} } as const;
-  expect(await createTryEnclosure(dependencies, root)('plain', plainProcess, () => job)).toEqual(
+  const tryEnclosure = createTryEnclosure(dependencies, root);
+  return (name: string, command: string[]) =>
+    tryEnclosure(name, plainProcess, () => ({ isolation: 'process', spec: { command }, env: {} }));
+}
+
+it.each([
+  [['sh', '-c', 'echo seen | tee $QUORATE_OUTPUTS/file'], null],
+  [['sh', '-c', 'echo no mounts >&2; exit 1'], 'no mounts'],
+  [['sh', '-c', 'kill -KILL $$'], 'it ended with SIGKILL'],
+  [['no-such-program'], 'command not found: no-such-program'],
+])('a trial of %j has the problem %j, and leaves no files', async (command, problem) => {
+  const root = tempDataDir();
+  const tryCommand = await openTrials(root);
+  expect(await tryCommand('plain', command)).toEqual(
     problem === null ? { kind: 'succeeded', output: 'seen\n' } : { kind: 'failed', problem },
   );
   expect(readdirSync(root)).toEqual([]);
+});
+
+it('trials that run at the same time are different attempts', async () => {
+  const tryCommand = await openTrials(tempDataDir());
+  const printKey = ['sh', '-c', 'echo $QUORATE_JOB_ID $QUORATE_ATTEMPT'];
+  const [one, other] = await Promise.all([tryCommand('one', printKey), tryCommand('other', printKey)]);
+  expect([one.kind, other.kind]).toEqual(['succeeded', 'succeeded']);
+  expect(one).not.toEqual(other);
 });
