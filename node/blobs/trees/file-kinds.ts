@@ -17,7 +17,7 @@ export interface InputFile {
   readonly digest: Digest;
   readonly kind: FileKind;
   /**
-   * It is linked into a folder that is kept. Such a file is cached apart from those of plain processes, which can change
+   * The file is linked into a kept folder. Such files are cached separately from those of plain processes, which can change
    * theirs: nothing would notice that in a kept folder.
    */
   readonly isKept?: true;

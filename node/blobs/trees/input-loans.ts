@@ -16,7 +16,7 @@ export interface InputLoansDependencies {
   readonly files: Pick<InputFiles, 'settled' | 'trim'>;
 }
 
-/** Smaller inputs are created anew for each job, which takes less time than mounting them. */
+/** Smaller inputs are created again for each job, which takes less time than mounting them. */
 export const LENT_FROM = { entries: 256, copiedBytes: 16 * 1024 * 1024 } as const;
 /** The folder of an attempt whose runner process has died never returns. */
 const LOANS_MAX = 4096;

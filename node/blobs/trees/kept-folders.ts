@@ -28,7 +28,7 @@ export interface KeptFolder extends FolderContents {
 }
 
 export const KEPT_LIMITS = {
-  /** Their outlines stay in memory. */
+  /** The entries of all kept folders, whose outlines stay in memory. */
   entries: 2_000_000,
   folders: 50_000,
   unusedMs: 24 * 60 * 60_000,
@@ -54,7 +54,7 @@ export class KeptFolders {
   readonly #all = new Set<KeptFolder>();
   readonly #byId = new Map<string, Set<KeptFolder>>();
   readonly #byOrigin = new Map<string, Set<KeptFolder>>();
-  /** It keeps new names apart from those of an earlier process. */
+  /** A random prefix, so that new folder names differ from those of an earlier process. */
   readonly #prefix = randomBytes(4).toString('hex');
   #named = 0;
   #bytes = 0;

@@ -24,7 +24,7 @@ export interface Outline extends TreeSize {
   readonly pathBytes: number;
 }
 
-/** It stays encoded, which takes a third of the memory. */
+/** The blob of a folder. It stays encoded, because decoded entries take several times the memory. */
 interface Listing {
   readonly name: BlobName;
   readonly bytes: Uint8Array;
@@ -117,7 +117,7 @@ export function combineOutlines(parts: readonly PlacedOutline[], path = ''): Out
 
   const folders = new Map(below.entries().map(([name, inner]) => [name, combineOutlines(inner, `${path}${name}/`)]));
   const contents = [listings.map(({ name }) => name.hash), [...folders].map(([name, { id }]) => [name, id])];
-  // The prefix keeps it apart from the hash of any stored folder.
+  // The prefix distinguishes the id from the hash of any stored folder.
   return createOutline(`combined:${hash('sha256', JSON.stringify(contents))}`, listings, leaves, folders);
 }
 

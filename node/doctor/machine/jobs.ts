@@ -72,7 +72,7 @@ function workingFinding(isolation: 'sandbox' | 'image', { tried, start }: JobFac
   if (typeof overlay !== 'string') return ok(isolation, `${JOB[isolation]} ran, with its inputs on an overlay`);
   return warning(
     isolation,
-    `${JOB[isolation]} ran, but large inputs are written anew for each job, because they cannot be mounted as an overlay: ${overlay}`,
+    `${JOB[isolation]} ran, but large inputs are written again for each job, because they cannot be mounted as an overlay: ${overlay}`,
     moveData('a data folder on a local file system such as ext4 or XFS, with Linux 5.11 or newer', start),
   );
 }

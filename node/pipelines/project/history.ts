@@ -18,7 +18,7 @@ export interface HistoryRequest {
   readonly catalog: Pick<PackCatalog, 'list' | 'readIndex'>;
   /** Selects the packs in the catalog. It is equal for all clones of a repository that are fetched to this depth. */
   readonly key: string;
-  /** Tells whether jobs can get the index in parts. Absent: they cannot. */
+  /** Returns whether jobs can get the index in parts. Absent: they cannot. */
   readonly canJoinIndex?: () => Promise<boolean>;
 }
 

@@ -43,7 +43,7 @@ export interface TreesRequest {
   /** The path of the project in each tree. */
   readonly at: string;
   readonly catalog: HistoryRequest['catalog'];
-  /** Tells whether the scripts of jobs join the parts of the project's index. */
+  /** Returns whether the scripts of jobs join the parts of the project's index. */
   readonly canJoinIndex: () => Promise<boolean>;
 }
 

@@ -7,7 +7,7 @@ export const ALLOW = 0x7fff0000;
 export const NOTIFY = 0x7fc00000;
 export const REFUSE = 0x00050000;
 
-/** AUDIT_ARCH_*, by which a filter tells the architectures apart. */
+/** The AUDIT_ARCH_* values, which identify the architecture of a system call. */
 export const AUDIT = { x64: 0xc000003e, x86: 0x40000003, arm64: 0xc00000b7 } as const;
 
 /** Offsets in `struct seccomp_data`; of the arguments only the lower half matters here. */

@@ -33,8 +33,8 @@ export type StoredPack = z.infer<typeof storedPack>;
  * does not keep its packs from eviction: the pipelines do. Without a list everything is packed again, so no failure
  * here is an error.
  *
- * Git trusts the index of a pack, so whoever writes a list can forge the history that jobs see. A list is therefore
- * stored as a protected cache, which the jobs of unprotected refs cannot change.
+ * Git trusts the index of a pack, so write access to a list allows forging the history that jobs see. A list is
+ * therefore stored as a protected cache, which the jobs of unprotected refs cannot change.
  */
 export class PackCatalog {
   readonly #client: QuorateClient;

@@ -40,7 +40,7 @@ it('a missing isolation is a problem only if --isolation names it', () => {
 it('an isolation that cannot mount inputs is a warning with the cause', () => {
   expect(sandbox({ tried: { ...WORKS, overlays: { sandbox: true } } })).toMatch(/^ok: .*on an overlay/);
   const tried = { ...WORKS, overlays: { sandbox: 'no such device' } };
-  expect(sandbox({ tried })).toMatch(/^warning: .*anew for each job.*: no such device.*--data FOLDER$/);
+  expect(sandbox({ tried })).toMatch(/^warning: .*again for each job.*: no such device.*--data FOLDER$/);
 });
 
 it('a trial that did not end has not passed', () => {
