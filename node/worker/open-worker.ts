@@ -69,7 +69,10 @@ export async function openWorker(
   shutdown.adopt(every(TRIM_EVERY_MS, () => void folders.trim(Date.now())).unref(), (timer) => timer.stop());
   const caches = new JobCaches(
     { trees: blobs, blobs, names: control.caches, folders, removeFolder, logger },
-    { jobUser: options.jobUser, role: options.disk === undefined ? 'member' : 'worker' },
+    {
+      hasPlainUser: options.jobUser !== null && options.isolations.includes('process'),
+      role: options.disk === undefined ? 'member' : 'worker',
+    },
   );
   const files = await JobFiles.open({ trees: blobs, findJob, caches, waits, level, removeFolder, logger }, dataDir);
   const images = new JobImages(

@@ -23,8 +23,8 @@ export interface JobCachesDependencies extends StoredCachesDependencies, Pick<Ca
 }
 
 export interface JobCachesOptions extends StoredCachesOptions {
-  /** The user as which plain processes run; null for that of this process. */
-  readonly jobUser: string | null;
+  /** Whether this machine runs plain processes as another user than this process: that of `--job-user`. */
+  readonly hasPlainUser: boolean;
 }
 
 type JobWithCaches = CacheOfJob['job'];
@@ -127,10 +127,14 @@ export class JobCaches {
     return mode === 'resident' ? this.#resident : this.#exact;
   }
 
-  /** Other processes of `--job-user` could hold a folder open, and replace its contents by links while root works there. */
+  /**
+   * Other processes of `--job-user` could hold a folder open, and replace its contents by links while root works there.
+   * They can reach the folders of every process of that user. A sandbox never has one, but an image can start one.
+   */
   #isPrivate({ spec }: JobWithCaches, { uid }: Stats): boolean {
-    const isIsolated = (isolationOf(spec) ?? 'process') !== 'process';
-    return uid === process.getuid?.() || isIsolated || this.#options.jobUser === null;
+    const isolation = isolationOf(spec) ?? 'process';
+    if (!this.#options.hasPlainUser || isolation === 'sandbox') return true;
+    return isolation === 'process' && uid === process.getuid?.();
   }
 }
 

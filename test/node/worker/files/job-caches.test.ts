@@ -274,7 +274,7 @@ describe('resident caches', () => {
   const cache = { key: 'k', path: 'deps', mode: 'resident' } as const;
 
   async function openMachine() {
-    const machine = await openCaches();
+    const machine = await openCaches('member', true);
     let jobs = 0;
     const begin = async (project = 'web', caches = machine.caches, spec: object = {}) => {
       const job = { ...jobWith([cache], project, spec), id: jobId((jobs += 1)) };

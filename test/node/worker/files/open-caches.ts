@@ -26,7 +26,7 @@ export function jobWith(caches: readonly JobCache[], project = 'web', more: obje
 }
 
 /** A machine with caches, and a cluster in memory. */
-export async function openCaches(role: 'member' | 'worker' = 'member') {
+export async function openCaches(role: 'member' | 'worker' = 'member', hasPlainUser = false) {
   const folder = await tempFolder();
   const linked = await tempFolder();
   const fake = new FakeBlobs();
@@ -59,7 +59,7 @@ export async function openCaches(role: 'member' | 'worker' = 'member') {
       await folders.trim(Infinity);
       await folders.trim(Infinity);
     };
-    return { folders, forgetFolders, caches: new JobCaches(dependencies, { jobUser: 'nobody', role }) };
+    return { folders, forgetFolders, caches: new JobCaches(dependencies, { hasPlainUser, role }) };
   };
   /** An empty work folder. */
   const makeWork = async (name: string): Promise<string> => {

@@ -19,8 +19,8 @@ interface Run {
   readonly outcome?: AttemptEnd['outcome'];
 }
 
-async function openMachine(common: Partial<JobCache> = {}) {
-  const machine = await openCaches();
+async function openMachine(common: Partial<JobCache> = {}, { hasPlainUser = false } = {}) {
+  const machine = await openCaches('member', hasPlainUser);
   const calls = { fetches: vi.spyOn(machine.trees, 'materialise'), stores: vi.spyOn(machine.trees, 'keep') };
   let { caches } = machine;
   let jobs = 0;
@@ -193,8 +193,18 @@ describe('the folder of a cache', () => {
     expect([isStored, counts().fetches]).toEqual([[false, true], 0]);
   });
 
+  it.each([
+    [{ isolation: 'sandbox' }, true],
+    [{ image: 'alpine' }, false],
+  ])('of a job with %j stays beside plain processes of another user: %s', async (spec, stays) => {
+    const { run, kept, names } = await openMachine({}, { hasPlainUser: true });
+    await run(FILL, { spec });
+    expect(names()).toHaveLength(1);
+    expect((await readdir(kept)).length > 0).toBe(stays);
+  });
+
   it.runIf(process.getuid?.() === 0)('is stored but not kept if processes of another user can reach it', async () => {
-    const { begin, run, kept, folder } = await openMachine({ keepTimes: true });
+    const { begin, run, kept, folder } = await openMachine({ keepTimes: true }, { hasPlainUser: true });
     const end = await begin();
     await chown(join(folder, jobId(1)), 65534, 65534);
     await end(FILL);
