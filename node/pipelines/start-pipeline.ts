@@ -88,10 +88,10 @@ async function upload(
 ): Promise<Uploaded> {
   await using cleanup = new AsyncDisposableStack();
   const call = { signal: options.signal };
-  const catalog = new PackCatalog(client, settings.template.project, call);
   // A member of version 0.4 does not report the level.
-  const canJoinIndex = async (): Promise<boolean> =>
-    levelHas((await client.call('GET /v1/tokens/self', call)).clusterLevel ?? FIRST_LEVEL, 'incrementalSources');
+  const { clusterLevel = FIRST_LEVEL } = await client.call('GET /v1/tokens/self', call);
+  const catalog = new PackCatalog(client, { project: settings.template.project, clusterLevel }, call);
+  const canJoinIndex = levelHas(clusterLevel, 'incrementalSources');
   const { trees, recorded } = await prepareSources(cleanup, source, { plan, catalog, canJoinIndex }, options);
   const { submodules, variants, content } = trees;
   const [sources, ...otherRoots] = new Set(variants.map(({ root }) => root));

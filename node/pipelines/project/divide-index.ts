@@ -15,10 +15,9 @@ const NAME_DIGITS = 6;
 /**
  * Replaces a large index of git by a folder with its parts, which the script of a job joins again. The index changes
  * with every commit and has 90 bytes for each file, but most of its parts stay the same.
- * @param canJoin returns whether every member that may advance the pipeline writes scripts that do so
  */
-export async function divideIndex(file: string, canJoin: () => Promise<boolean>): Promise<void> {
-  if ((await stat(file)).size <= WHOLE_INDEX_BYTES || !(await canJoin())) return;
+export async function divideIndex(file: string): Promise<void> {
+  if ((await stat(file)).size <= WHOLE_INDEX_BYTES) return;
   const index = await readFile(file);
   await rm(file);
   await mkdir(file);

@@ -18,8 +18,8 @@ export interface HistoryRequest {
   readonly catalog: Pick<PackCatalog, 'list' | 'readIndex'>;
   /** Selects the packs in the catalog. It is equal for all clones of a repository that are fetched to this depth. */
   readonly key: string;
-  /** Returns whether jobs can get the index in parts. Absent: they cannot. */
-  readonly canJoinIndex?: () => Promise<boolean>;
+  /** Whether jobs can get the index in parts. Default: false. */
+  readonly canJoinIndex?: boolean;
 }
 
 export interface History extends Contents {
@@ -84,7 +84,7 @@ export async function historyOf(
   await appendFile(join(copy, '.git/config'), SETTINGS);
   if (request.workTree !== undefined) await plainGit(copy, ['config', 'core.worktree', request.workTree]);
   await rm(join(copy, '.git/objects/info/alternates'), { force: true });
-  if (request.canJoinIndex !== undefined) await divideIndex(join(copy, '.git/index'), request.canJoinIndex);
+  if (request.canJoinIndex === true) await divideIndex(join(copy, '.git/index'));
   return { entries: await scanWritten(join(copy, '.git')), warnings, packs };
 }
 

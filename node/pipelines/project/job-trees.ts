@@ -43,8 +43,8 @@ export interface TreesRequest {
   /** The path of the project in each tree. */
   readonly at: string;
   readonly catalog: HistoryRequest['catalog'];
-  /** Returns whether the scripts of jobs join the parts of the project's index. */
-  readonly canJoinIndex: () => Promise<boolean>;
+  /** Whether every member that may advance the pipeline writes scripts that join the parts of the project's index. */
+  readonly canJoinIndex: boolean;
 }
 
 type Source = Pick<Project, 'checkout' | 'event' | 'privateFiles' | 'env'>;

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { levelHas } from '../../../../src/base/features.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { CallOptions } from '../../../../src/client/http/calls.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
@@ -28,28 +29,37 @@ const packList = z.object({ version: z.literal(1), packs: z.array(storedPack).ma
 
 export type StoredPack = z.infer<typeof storedPack>;
 
+export interface PackCatalogOptions {
+  /** Undefined: the project of the token. */
+  readonly project: string | undefined;
+  readonly clusterLevel: number;
+}
+
 /**
  * Lists the git packs that earlier pipelines of a project have uploaded, so that any clone can use them again. A list
  * does not keep its packs from eviction: the pipelines do. Without a list everything is packed again, so no failure
  * here is an error.
  *
  * Git trusts the index of a pack, so write access to a list allows forging the history that jobs see. A list is
- * therefore stored as a protected cache, which the jobs of unprotected refs cannot change.
+ * therefore stored as a protected cache, which the jobs of unprotected refs cannot change. A cluster whose level does not
+ * protect caches has no lists.
  */
 export class PackCatalog {
   readonly #client: QuorateClient;
   readonly #project: string | undefined;
+  readonly #isProtected: boolean;
   readonly #call: CallOptions;
 
-  /** @param project undefined: that of the token */
-  constructor(client: QuorateClient, project: string | undefined, call: CallOptions = {}) {
+  constructor(client: QuorateClient, { project, clusterLevel }: PackCatalogOptions, call: CallOptions = {}) {
     this.#client = client;
     this.#project = project;
+    this.#isProtected = levelHas(clusterLevel, 'protectedRefs');
     this.#call = call;
   }
 
   /** The packs that the cluster still has, the most recently used first. */
   async list(key: string): Promise<readonly StoredPack[]> {
+    if (!this.#isProtected) return [];
     return (await this.#list(key).catch(nullIfFailed)) ?? [];
   }
 
@@ -60,6 +70,7 @@ export class PackCatalog {
 
   /** Of two pipelines that start at the same time, the later one replaces the list of the other. */
   async save(key: string, packs: readonly StoredPack[]): Promise<void> {
+    if (!this.#isProtected) return;
     const list: z.infer<typeof packList> = { version: 1, packs: packs.slice(0, LISTED_PACKS) };
     try {
       const stored = await putBlob(this.#client, Buffer.from(JSON.stringify(list)));

@@ -29,7 +29,7 @@ async function prepare(settings: ProjectSettings, ...jobs: readonly Values[]) {
     jobs: (jobs.length > 0 ? jobs : [{}]).map(lookup),
     at: 'p',
     catalog: { list: async () => [], readIndex: async () => null },
-    canJoinIndex: async () => false,
+    canJoinIndex: false,
   });
   const run = async (script: string, variables: Values = {}) => {
     const { path } = await projectFolder({});

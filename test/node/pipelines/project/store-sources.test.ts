@@ -92,10 +92,10 @@ async function repository(more: Readonly<Record<string, string>> = {}) {
   const upload = async (depth: number, { directory = project.path, level = 5 } = {}) => {
     await using cleanup = new AsyncDisposableStack();
     const source = cleanup.use(await openProject({ directory }, { XDG_CACHE_HOME: cache.path }));
-    const catalog = new PackCatalog(cluster.client, undefined);
+    const catalog = new PackCatalog(cluster.client, { project: undefined, clusterLevel: level });
     const jobs = [(key: string) => (key === 'GIT_DEPTH' ? String(depth) : undefined)];
     cluster.received = { bytes: 0, questions: 0 };
-    const request = { jobs, at: FOLDERS.project, catalog, canJoinIndex: async () => level >= 5 };
+    const request = { jobs, at: FOLDERS.project, catalog, canJoinIndex: level >= 5 };
     const trees = await buildJobTrees(cleanup, source, request);
     const entries = await storeSources(cluster.client, trees, () => cluster.read(trees.variants[0]!.root), {});
     for (const [key, packs] of trees.packs) await catalog.save(key, packs);
@@ -124,6 +124,13 @@ const OBJECTS = "git cat-file --batch-all-objects --batch-check='%(objecttype) %
 const HISTORY = `git fsck --no-dangling; git log --raw; git show-ref --tags -d; ${OBJECTS} | grep -e ^commit -e ^tag`;
 
 describe('the history of a large repository', () => {
+  it('is packed again while any job could have replaced the list of packs', async () => {
+    const { change, upload } = await repository();
+    await upload(1);
+    change('second');
+    expect((await upload(1, { level: 3 })).bytes).toBeGreaterThan(1024 * KIB);
+  });
+
   it.each([1, 3, 0])('is that of a fetch to the depth %i, and each commit adds little', async (depth) => {
     const { path, git, change, upload, startJob } = await repository();
     git('tag', '--message', 'Old', 'old');
