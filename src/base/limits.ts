@@ -2,6 +2,8 @@
  * Every limit that a user can reach, under the name that errors report. docs/reference/limits.md is generated from the
  * comments, and its units from the suffixes of the names: `Bytes`, `Ms`, `Length` and `Characters`. Each also needs an
  * entry in test/tooling/shared-limits/sharing.ts, which says why no project can use it up for the others.
+ *
+ * A limit that `apply` enforces can change only with the level of the cluster: see src/state/tables/limit-of.ts.
  */
 export const LIMITS = {
   /** A job spec as JSON. */
@@ -109,7 +111,7 @@ export const LIMITS = {
   /** Children of one job that are not final. */
   liveChildren: 100_000,
   /** Groups that the cluster remembers, finished ones included. */
-  groups: 100_000,
+  groups: 250_000,
   /** How long a finished group is remembered. */
   groupTtlMs: 7 * 24 * 60 * 60 * 1000,
   /** How long a group that is never closed is remembered after its last job ended. */
@@ -119,7 +121,7 @@ export const LIMITS = {
   /** The largest `retention`. */
   retentionMaxMs: 365 * 24 * 60 * 60 * 1000,
   /** Final jobs that are kept, approximately. Above it, the projects with most lose those that expire first. */
-  finalJobs: 1_000_000,
+  finalJobs: 5_000_000,
   /** The largest `maxRunning` of a group. */
   groupRunningMax: 1_000_000,
   /** Schedules of the cluster. */
@@ -129,7 +131,7 @@ export const LIMITS = {
   /** The largest `catchUp` of a schedule. */
   catchUpMaxMs: 365 * 24 * 60 * 60 * 1000,
   /** Builds that the cluster remembers. Above it, the project with most loses its least recently updated one. */
-  invocations: 10_000,
+  invocations: 100_000,
   /** How long a build is remembered. */
   invocationTtlMs: 7 * 24 * 60 * 60 * 1000,
   /** The events of one build. */
@@ -179,13 +181,13 @@ export const LIMITS = {
   /** How long a pipeline can be continued, and how long its jobs are kept. */
   pipelineTtlMs: 30 * 24 * 60 * 60 * 1000,
   /** Pipelines that the cluster keeps. The oldest that do not run give way, in the projects that have most. */
-  pipelines: 10_000,
+  pipelines: 200_000,
   /** Projects that have ever numbered a pipeline. The pipelines of further projects have only ids. */
   pipelineCounters: 100_000,
   /** Pipelines that run at the same time. */
   runningPipelines: 1000,
   /** The private variables of all kept pipelines, encrypted. The oldest pipelines that do not run give way. */
-  pipelineSecretBytes: 64 * 1024 * 1024,
+  pipelineSecretBytes: 256 * 1024 * 1024,
   /** Pipelines that one job or pipeline starts, directly or through other pipelines. */
   startedPipelines: 200,
   /** Levels of pipelines that jobs start through the API. */
@@ -243,8 +245,8 @@ export const LIMITS = {
   /** A test script that is read to find out whether it runs CTest. */
   testScannedBytes: 16 * 1024 * 1024,
   /** Test runs that the cluster remembers. Above it, the project with most loses its oldest one. */
-  recordedTestRuns: 10_000,
-  /** How long a test run is remembered, with its cases, reports and attachments. */
+  recordedTestRuns: 400_000,
+  /** How long a test run is remembered, with its cases, reports and attachments. Those of a pipeline stay as long as it does. */
   testRunTtlMs: 7 * 24 * 60 * 60 * 1000,
   /** How long a test run may record nothing before it counts as lost. */
   testRunSilenceMs: 2 * 60 * 1000,
@@ -269,7 +271,7 @@ export const LIMITS = {
   /** How long the history of a branch is kept without a run. */
   testHistoryTtlMs: 90 * 24 * 60 * 60 * 1000,
   /** Secrets of the cluster. */
-  secrets: 1000,
+  secrets: 10_000,
   /** The name of a secret. */
   secretNameLength: 128,
   /** The value of a secret. */
@@ -277,7 +279,7 @@ export const LIMITS = {
   /** Secrets that one job names. */
   jobSecrets: 32,
   /** Names for content in the cluster, such as caches and tags of images. */
-  contentNames: 100_000,
+  contentNames: 1_000_000,
   /** A name for content. */
   contentNameLength: 512,
   /** Names that one request sets or deletes. */
@@ -289,7 +291,7 @@ export const LIMITS = {
   /** Prefixes (`fallback`) that one search for a name tries. */
   nameFallbacks: 16,
   /** Blobs that all names list together. */
-  allContentParts: 1_000_000,
+  allContentParts: 3_000_000,
   /** The caches of one project. Above it, the least recently used ones are removed. */
   cacheBytes: 50 * 1024 * 1024 * 1024,
   /** One folder of a cache that stays on its machine. A larger one is discarded. */
@@ -399,7 +401,7 @@ export const LIMITS = {
   /** Keys for identity tokens of jobs: the current one, and earlier ones for 20 minutes. */
   signingKeys: 10,
   /** Identity tokens that were exchanged for tokens of the cluster, until they expire. */
-  exchangedTokens: 50_000,
+  exchangedTokens: 100_000,
   /** Exchanged tokens of one user, or of the pipelines of one branch. */
   exchangedTokensEach: 5_000,
   /** The longest lifetime of a token that an identity token is exchanged for. */

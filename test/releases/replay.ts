@@ -4,12 +4,13 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { zstdDecompressSync } from 'node:zlib';
 import { beforeAll, expect, it } from 'vitest';
-import { LIMITS } from '../../src/base/limits.ts';
+import type { LimitName } from '../../src/base/limits.ts';
 import { apply, type ChangeEvent } from '../../src/state/apply.ts';
 import { decodeEntry, decodeRecord, encodeRecord } from '../../src/state/codec.ts';
 import { storedText } from '../../src/state/jobs/stored-text.ts';
 import { finishLoading, loadRecord } from '../../src/state/loading.ts';
 import type { EntryPayload } from '../../src/state/proposal.ts';
+import { limitAtLevel } from '../../src/state/tables/limit-of.ts';
 import { ClusterState } from '../../src/state/tables/state.ts';
 import type { StateRecord, StateTable, StateTables } from '../../src/state/tables/tables.ts';
 import type { Release } from './releases.ts';
@@ -56,7 +57,7 @@ interface StateMachine {
 const packr = new Packr({ useRecords: false, int64AsType: 'number' });
 
 /** Declares the tests of the log of a release. */
-export function testReplay({ commit }: Release): void {
+export function testReplay({ commit, level }: Release): void {
   const read = (file: string) => readFileSync(join(import.meta.dirname, commit, file));
   const { commands, limits } = JSON.parse(read('state-machine.json').toString()) as StateMachine;
   let histories: readonly History[];
@@ -72,8 +73,9 @@ export function testReplay({ commit }: Release): void {
     expect(expected.filter((outcome) => !outcomes.has(outcome))).toEqual([]);
   });
 
-  it('is subject to the same limits', () => {
-    expect(LIMITS).toMatchObject(limits);
+  it('is subject to the same limits at its level', () => {
+    const names = Object.keys(limits) as LimitName[];
+    expect(Object.fromEntries(names.map((name) => [name, limitAtLevel(level, name)]))).toEqual(limits);
   });
 
   it('leads to the same results, records and events', () => {

@@ -10,6 +10,7 @@ import { type Manifest, mediaTypeOf, parseManifest } from '../../../src/content/
 import { isDigest, nameOfImage } from '../../../src/content/images/repository.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
+import { limitOf } from '../../../src/state/tables/limit-of.ts';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import type { Arrival, MirroredRegistry, RegistryMirror } from '../../blobs/api/registry-mirror.ts';
 import type { ByteRange } from '../../blobs/bytes/blob-bytes.ts';
@@ -19,10 +20,10 @@ import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
 
 /**
- * While the mirrored registries have this many names for content, no tag is added: a client that reads many would leave
+ * While the mirrored registries have this part of `contentNames`, no tag is added: a client that reads many would leave
  * no room for images that are pushed and for caches.
  */
-const NAMES_MAX = LIMITS.contentNames / 2;
+const NAMES_PART = 1 / 2;
 
 export interface MirroredImagesDependencies {
   readonly blobs: Pick<BlobStore, 'open'> & RegistryMirror;
@@ -146,7 +147,8 @@ export class MirroredImages {
     // Another member may have recorded a newer image meanwhile.
     if (isSame ? !needsRenewal(known, Date.now()) : mayBeStale) return;
     const tags = this.#registries.values().reduce((sum, registry) => sum + holdings.contentNames.of(registry), 0);
-    if (this.#remembering.has(key) || (known === undefined && tags >= NAMES_MAX)) return;
+    const isFull = tags >= limitOf(replica.state, 'contentNames') * NAMES_PART;
+    if (this.#remembering.has(key) || (known === undefined && isFull)) return;
     const content = { digest, content: 'blob', parts: [], bytes: bytes.length, attributes: { mediaType } } as const;
     const command: Command = isSame
       ? { kind: 'useName', ...reference }

@@ -1,4 +1,3 @@
-import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse, refuseOver } from '../../base/refusal.ts';
 import type { Holding } from '../../base/shares.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
@@ -7,6 +6,7 @@ import { NOTHING_STORED, type StoredBytes } from '../../projects/stored-bytes.ts
 import { findAbove, refuseTooManyJobs } from '../placement/project-limits.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import type { StateLimit } from '../tables/holdings.ts';
+import { limitOf } from '../tables/limit-of.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 const COUNTED = {
@@ -32,7 +32,7 @@ export function refuseOverShare(
   ...wanted: readonly Holding[]
 ): Refusal | null {
   const shares = state.holdings[name];
-  const value = LIMITS[name];
+  const value = limitOf(state, name);
   if (wanted.reduce((sum, [, amount]) => sum + amount, shares.total) <= value) return null;
   const code = name === 'liveJobs' ? 'queueFull' : 'tooManyRequests';
   const full = `the cluster holds ${value} ${COUNTED[name]} (${name})`;

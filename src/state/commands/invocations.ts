@@ -10,7 +10,6 @@ import {
   shape,
   where,
 } from '../../base/checks.ts';
-import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
 import {
   EVENT_BLOBS_MAX,
@@ -24,6 +23,7 @@ import {
 import { permitWithAccess } from '../access/delegation.ts';
 import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
+import { limitOf } from '../tables/limit-of.ts';
 import { nameAtLevel } from '../tables/project-table.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { defineLogCommand } from './definition.ts';
@@ -89,7 +89,7 @@ export function continuedInvocation(
 /** Removes the least recently updated invocation of the project that has most. */
 function makeRoom(changes: ChangeSet): void {
   const { invocations, holdings } = changes.state;
-  if (invocations.size < LIMITS.invocations) return;
+  if (invocations.size < limitOf(changes.state, 'invocations')) return;
   const surplus = clusterHas(changes.state, 'sharedLimits') ? holdings.invocations.surplus(invocations.size - 1) : null;
   let oldest: Invocation | null = null;
   for (const invocation of invocations.values()) {

@@ -33,6 +33,7 @@ import {
 import { permitWithAccess } from '../access/delegation.ts';
 import { type JobCaller, NOT_OWN } from '../access/permissions.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
+import { limitOf } from '../tables/limit-of.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
 import { permitOwnGroup } from './groups.ts';
@@ -240,7 +241,7 @@ function cancelTestWorkers(changes: ChangeSet, id: GroupId | null, by: string): 
 /** Removes a run of the project that has most: the least recently changed of those that have ended, or else of all. */
 function makeRoom(changes: ChangeSet): void {
   const { testRuns, holdings } = changes.state;
-  if (testRuns.size < LIMITS.recordedTestRuns) return;
+  if (testRuns.size < limitOf(changes.state, 'recordedTestRuns')) return;
   const surplus = holdings.recordedTestRuns.surplus(testRuns.size - 1);
   let first: TestRunRecord | null = null;
   for (const run of testRuns.values()) {

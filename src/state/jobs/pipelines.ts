@@ -13,6 +13,7 @@ import { type Caller, mayIn } from '../access/permissions.ts';
 import { refuseOverShare } from '../admission/quotas.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
+import { limitOf } from '../tables/limit-of.ts';
 import { followUpKey } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -120,9 +121,9 @@ function roomIn(
 ): Pipeline[] | Refusal {
   const [project, amount] = wanted;
   const shares = state.holdings[limit];
-  if (shares.total + amount <= LIMITS[limit]) return [];
+  if (shares.total + amount <= limitOf(state, limit)) return [];
   const idle = [...state.pipelines.values()].filter((one) => isIdle(state, one) && amountOf(one) > 0).sort(byAge);
-  const surplus = shares.surplus(LIMITS[limit] - amount);
+  const surplus = shares.surplus(limitOf(state, limit) - amount);
   const removed = new Set(idle.filter((one) => surplus.take(one.project, amountOf(one))));
   const refusal = (): Refusal | null =>
     refuseOverShare(state, limit, wanted, ...Array.from(removed, (one): Holding => [one.project, -amountOf(one)]));

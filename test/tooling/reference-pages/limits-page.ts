@@ -1,4 +1,6 @@
-import { LIMITS } from '../../../src/base/limits.ts';
+import { FEATURES } from '../../../src/base/features.ts';
+import { type LimitName, LIMITS } from '../../../src/base/limits.ts';
+import { limitAtLevel } from '../../../src/state/tables/limit-of.ts';
 import { SHARING } from '../shared-limits/sharing.ts';
 import { codeList, markdownTable } from './markdown-table.ts';
 
@@ -18,13 +20,15 @@ A request that exceeds a limit is refused, and the [error](errors.md) has the na
 
 ${markdownTable(['limit', 'value', 'applies to'], rows)}
 
+Below [level ${FEATURES.raisedLimits}](../operations/upgrading.md#levels), these limits are lower: ${earlierValues()}.
+
 ## Shared limits
 
 Some limits apply to all projects together. Requests count for the project of their token, and all tokens for the whole cluster count as one project.
 
 These limits have a reserve, so that one project cannot lock out the others: ${sharedBy('refusing')}.
 
-The reserve adds a quarter to the limit, and a project may hold four fifths of what the others leave. If one team has all 1,000 secrets, a second can still set 200, and a third 40. For limits of the whole cluster, this needs [level 3](../operations/upgrading.md#levels).
+The reserve adds a quarter to the limit, and a project may hold four fifths of what the others leave. If one team has all 10,000 secrets, a second can still set 2,000, and a third 400. For limits of the whole cluster, this needs [level 3](../operations/upgrading.md#levels).
 
 Above these limits, the projects that hold most lose their oldest records: ${sharedBy('removing')}.
 
@@ -32,6 +36,14 @@ The remaining ones are shared in other ways:
 
 ${markdownTable(['limits', 'how it is shared'], explained())}
 `;
+}
+
+function earlierValues(): string {
+  const described = (Object.keys(LIMITS) as LimitName[]).flatMap((name) => {
+    const value = limitAtLevel(FEATURES.raisedLimits - 1, name);
+    return value === LIMITS[name] ? [] : [`\`${name}\` ${describeValue(name, value)}`];
+  });
+  return described.join('; ');
 }
 
 function sharedBy(kind: 'refusing' | 'removing'): string {
