@@ -1,11 +1,13 @@
 import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { withTimeout } from '../../src/async/with-timeout.ts';
 import { Fault, Rejection } from '../../src/base/errors.ts';
 import { levelHas } from '../../src/base/features.ts';
 import type { NodeId } from '../../src/base/ids.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { type BlobName, type Digest, formatName, type WantedBlob } from '../../src/content/cas/digest.ts';
 import type { MirroredRepository } from '../../src/content/images/image-name.ts';
+import type { SpaceUsage } from '../../src/space/kinds.ts';
 import type { Outputs } from '../../src/jobs/job.ts';
 import type { AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import type { NetworkKeys } from '../platform/libp2p/cluster-key.ts';
@@ -43,7 +45,8 @@ import type { ClusterStore } from './cluster/cluster-store.ts';
 import { SmallReads } from './cluster/small-reads.ts';
 import { exportBlobs, type ExportedStore } from './export-blobs.ts';
 import { FolderCheck } from './local/folder-check.ts';
-import { reportsAccount } from './local/kept-shares.ts';
+import { logsAccount } from './local/accounts.ts';
+import type { ReleaseNames } from './local/eviction.ts';
 import type { LocalStore } from './local/local-store.ts';
 import { checkDisk, openLocalStore } from './local/open-local-store.ts';
 import { Scrubber } from './local/scrubber.ts';
@@ -109,6 +112,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   #results: Promise<ResultTable> | null = null;
   #actionCache: Results | null = null;
   #keys: NetworkKeys;
+  #releaseNames: ReleaseNames = async () => false;
 
   /** @param network replaced in tests. @throws Fault `diskFull`, `diskFailed` */
   static async open(options: BlobHostOptions, logger: Logger, network: StartNetwork = startNetwork): Promise<BlobHost> {
@@ -162,6 +166,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
       needed: this.#needed,
       quotas: () => this.#needed.quotas,
       expectShare: (project, part) => this.#needed.expectShare(project, part),
+      releaseNames: (project, kind, part) => this.#releaseNames(project, kind, part),
       mayEvict: (names) => repair.mayEvict(names),
       onLost: (name) => repair.lost(name),
       onPackFault: (err) =>
@@ -271,7 +276,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   async storeLogs(folder: string, attempts: readonly AttemptKey[], project?: string): Promise<LogArchive> {
     return await storeLogs(folder, attempts, (digest, bytes) => {
       const keepUntil = Date.now() + LIMITS.retentionMs;
-      return this.put(digest, bytes, { size: digest.size, keepUntil, project: reportsAccount(project) });
+      return this.put(digest, bytes, { size: digest.size, keepUntil, project: logsAccount(project) });
     });
   }
 
@@ -310,6 +315,29 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   /** Reports which trees unfinished jobs need. Their blobs are not evicted. */
   need(change: NeededChange): void {
     this.#needed.change(change);
+  }
+
+  /** Lets evictions delete names. If that fails or takes long, other content gives way instead. */
+  releaseNamesWith(release: ReleaseNames): void {
+    this.#releaseNames = async (project, kind, part) => {
+      try {
+        return (await withTimeout(release(project, kind, part), this.#limits.releaseMs)) === true;
+      } catch (err) {
+        this.#logger.info({ err, project, kind }, 'names could not be deleted to make room');
+        return false;
+      }
+    };
+  }
+
+  /** What the blobs of this node are used for. Null while that is unknown, as shortly after the start. */
+  async usage(): Promise<SpaceUsage | null> {
+    return await this.#local.eviction.usage();
+  }
+
+  async keepAsLog(name: BlobName, project: string, keepUntil: number): Promise<void> {
+    const options = { keepUntil, project: logsAccount(project) };
+    const { size, stream } = await this.open(name);
+    await this.put(name, stream, { ...options, size });
   }
 
   /** What the top-level project of this project keeps from eviction, by the reports of `need`. */

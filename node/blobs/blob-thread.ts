@@ -5,6 +5,7 @@ import type { Address } from '../platform/net/address.ts';
 import type { TlsConfig } from '../platform/net/tls-config.ts';
 import { connectToParent } from '../platform/threads/thread-calls.ts';
 import { BlobHost, type BlobHostOptions } from './blob-host.ts';
+import type { ReleaseNames } from './local/eviction.ts';
 import type { NeededChange } from './needed/needs.ts';
 
 export interface BlobThreadData extends BlobHostOptions {
@@ -29,6 +30,7 @@ export interface BlobThreadCalls {
 export interface MainThreadCalls {
   /** @param line as JSON */
   log(line: string): void;
+  readonly releaseNames: ReleaseNames;
 }
 
 /** The configuration of the gRPC server. */
@@ -65,6 +67,7 @@ export function runBlobThread(startGrpc: StartGrpc): void {
   const logger = pino({ level: data.logLevel, base: null }, { write: (line: string) => main.notify('log', line) });
   main.serveLazily(async (): Promise<BlobThreadCalls> => {
     const host = await BlobHost.open(data, logger);
+    host.releaseNamesWith((project, kind, part) => main.remote.releaseNames(project, kind, part));
     let grpc: GrpcServer | null = null;
     return {
       host,

@@ -2,6 +2,7 @@ import { hash, randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { assert, Rejection } from '../../src/base/errors.ts';
 import { FIRST_LEVEL, levelHas } from '../../src/base/features.ts';
+import { LIMITS } from '../../src/base/limits.ts';
 import { shorten } from '../../src/base/text.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { ApiError } from '../../src/client/http/client-error.ts';
@@ -46,6 +47,8 @@ interface Uploaded {
   readonly digest: string;
   readonly project: string;
   readonly concealed: Concealed;
+  /** Undefined: the cluster does not know this field of a pipeline. */
+  readonly sources: PipelineRequest['sources'];
 }
 
 /**
@@ -121,18 +124,19 @@ async function upload(
   };
   const { digest, project } = await storeSources(client, trees, keepAll, call);
   for (const [key, packs] of trees.packs) await catalog.save(key, packs);
-  return { record, digest, project, concealed };
+  const roots = [sources, ...otherRoots].slice(0, LIMITS.namesAtOnce);
+  return { record, digest, project, concealed, sources: levelHas(clusterLevel, 'pipelineSources') ? roots : undefined };
 }
 
 async function create(
   client: QuorateClient,
   source: Project,
-  { record, digest, project, concealed }: Uploaded,
+  { record, digest, project, concealed, sources }: Uploaded,
   job: string | undefined,
 ): Promise<Created> {
   const { name, title, origin } = describe(source, record.plan);
   const secrets = concealed.secrets.size === 0 ? undefined : Object.fromEntries(concealed.secrets);
-  const request = { project, name, origin, record: digest, ...pipelineSubject(record), job, secrets };
+  const request = { project, name, origin, record: digest, sources, ...pipelineSubject(record), job, secrets };
   const once = { idempotencyKey: randomUUID() };
   const created = await client.pipelines
     .create({ ...request, title }, once)

@@ -5,12 +5,10 @@ import { Fault } from '../../src/base/errors.ts';
 import type { NodeId } from '../../src/base/ids.ts';
 import type { LoadOf } from '../../src/scheduling/measured-load.ts';
 import { LATEST_LEVEL } from '../../src/state/tables/cluster-level.ts';
-import { type Room, roomNow } from '../platform/fs/disk-room.ts';
 import type { RunnerHost } from '../worker/attempts/runner-host.ts';
 import { ExecHere } from '../worker/exec/exec-here.ts';
 import { InputWaits } from '../worker/files/input-waits.ts';
 import { hasRootJobs } from '../worker/machine/machine.ts';
-import { CacheTrimmer } from './blobs/cache-trimmer.ts';
 import { MirroredImages } from './blobs/mirrored-images.ts';
 import { openBlobs } from './blobs/open-blobs.ts';
 import { formatJoinToken } from './cluster/founding.ts';
@@ -155,6 +153,7 @@ async function openStores(context: Context, membership: Membership, shutdown: As
       membership,
       isLeaving: (id) => replica.state.nodes.get(id)?.desiredRole === 'leave',
       findJob: (id) => jobs.find(id),
+      jobsOfGroup: (id) => jobs.allOfGroup(id),
       onFatal: reactions.fatal,
     },
     shutdown,
@@ -324,8 +323,7 @@ function startPeriodicWork(context: Context, services: Services, shutdown: Async
   const { logs, clocks, search, removal, contact, membership, duties, access } = services;
   const { capacity, feed, audit, load } = services.observers;
   const quorum = createQuorumWatch(context, duties);
-  const trimmer = createCacheTrimmer(context, services);
-  const timed = [logs.pushed, capacity, clocks, search, logs.mirror, removal, quorum, contact, trimmer];
+  const timed = [logs.pushed, capacity, clocks, search, logs.mirror, removal, quorum, contact];
   for (const part of timed) part.start();
   shutdown.defer(() => {
     for (const part of [...timed, membership, duties, feed, audit]) part.stop();
@@ -345,13 +343,4 @@ function createQuorumWatch({ self, replica, network, logger, registry }: Context
       return replica.leader === null ? 'leaderless' : 'follows';
     },
   });
-}
-
-function createCacheTrimmer({ replica, config, logger }: Context, { core, blobs }: Services): CacheTrimmer {
-  const members = (): number => {
-    const { voters, learners } = replica.consensus.configuration;
-    return voters.length + learners.length;
-  };
-  const room = (): Room => roomNow(config.dataDir);
-  return new CacheTrimmer({ state: core.state, blobs, members, room, logger }, config.blobs);
 }

@@ -219,6 +219,8 @@ export const FEATURES = {
   pipelineNumbers: 4,
   /** The script of a pipeline's job joins a git index that was uploaded in parts. */
   incrementalSources: 5,
+  /** A pipeline keeps its plan and its sources while it runs, without a name for its plan. */
+  pipelineSources: 5,
   /** The results of actions are written to more members than blobs are, usually to all. */
   localBuildLookups: 5,
 

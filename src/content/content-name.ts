@@ -7,7 +7,7 @@ import type { Timestamp } from '../base/time.ts';
 
 /**
  * A name for content: a tag of an image, the key of a cache, the newest artifact of a branch. What it names is not
- * evicted from the blobs as long as the name exists.
+ * evicted from the blobs as long as the name exists. Some kinds of names are deleted when space runs out: see `kindOfName`.
  */
 export interface ContentName extends NamedContent {
   /** What kind of name it is. Names of one space have one meaning, and do not meet those of others. */
@@ -18,6 +18,8 @@ export interface ContentName extends NamedContent {
   readonly owner: string;
   /** Only for images: a job of an unprotected ref set it last, so such jobs may replace and delete it. */
   readonly byUnprotectedJob?: true;
+  /** Only for the manifests of images: it has lost its last tag, or belongs only to a manifest that has. */
+  readonly replaced?: true;
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;
   /** When it was last used, approximately, or set. */
@@ -44,6 +46,10 @@ export type NameReference = Pick<ContentName, 'space' | 'project' | 'name'>;
 export const CACHE_SPACE = 'cache';
 /** How long a cache stays after its last use, unless its user says otherwise. */
 export const CACHE_TTL = '30d';
+/** The space of the sources and plans of pipelines. */
+export const PIPELINE_SPACE = 'pipeline';
+/** The space of the results of test runs. Clients cannot use a space with a slash. */
+export const TEST_RUN_SPACE = 'test/run';
 /** Spaces whose names only the image registry sets, because they depend on each other. */
 export const IMAGE_SPACE = 'image';
 export const UPLOAD_SPACE = 'upload';

@@ -44,6 +44,8 @@ export interface Pipeline extends PipelineSummary, PipelineSubject {
   readonly title?: string;
   /** The digest of the blob with its plan. */
   readonly record: string;
+  /** The root digests of the trees that its jobs get. Absent: its client has not named them. */
+  readonly sources?: readonly string[];
   /** Equal for the pipelines of one ref from one working copy. */
   readonly origin: string | null;
   /** The job that started it. */
@@ -89,7 +91,7 @@ export function isFinished({ status }: Pick<PipelineSummary, 'status'>): boolean
   return status !== 'running' && status !== 'manual';
 }
 
-/** When it is removed. Its record and its sources are kept for the same time. */
+/** When it is removed. Its plan and its sources are kept for the same time, unless they have to give way. */
 export function expiryOfPipeline({ createdAt }: Pick<Pipeline, 'createdAt'>): Timestamp {
   return createdAt + LIMITS.pipelineTtlMs;
 }

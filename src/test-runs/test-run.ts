@@ -1,7 +1,7 @@
 import type { GroupId, JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { Timestamp } from '../base/time.ts';
-import type { NameReference } from '../content/content-name.ts';
+import { type NameReference, TEST_RUN_SPACE } from '../content/content-name.ts';
 import type { Verdict } from '../testing/report.ts';
 
 /** In the order in which cases are listed. */
@@ -80,9 +80,9 @@ interface Timed {
   readonly attempts: readonly { readonly ms: number }[];
 }
 
-/** The name that keeps the results from eviction and charges them. Clients cannot use a space with a slash. */
+/** The name that keeps the results from eviction and charges them. */
 export function nameOfResults({ id, project }: Pick<TestRunRecord, 'id' | 'project'>): NameReference {
-  return { space: 'test/run', project, name: id };
+  return { space: TEST_RUN_SPACE, project, name: id };
 }
 
 /** When a running one becomes lost, and when any other is removed. */

@@ -41,7 +41,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
 /** In these folders, a subfolder imports only those that come before it. */
 const ORDERS: Readonly<Record<string, readonly string[]>> = {
   console: words('routing api ui logs pictures shared pages shell'),
-  src: words(`base async testing resources access content invocations test-runs jobs pipelines projects pools matching queue schedules gitlab backups
+  src: words(`base async testing resources access content invocations test-runs jobs pipelines projects space pools matching queue schedules gitlab backups
     state scheduling api client`),
   'node/server':
     words(`observability storage secrets config p2p replica recovery identity cluster rotation blobs logs traces

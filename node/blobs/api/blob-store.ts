@@ -10,9 +10,9 @@ export interface HeldBlob {
 export interface PutOptions {
   /** The announced size in bytes; null when it is not known. */
   readonly size: number | null;
-  /** Milliseconds since the epoch: until then, blobs without this are evicted first. Null for no such time. */
+  /** The end of the retention of an output or a log, in milliseconds since the epoch. Null: it is part of the build cache. */
   readonly keepUntil: number | null;
-  /** The project that keeps the blob until then, or whose token uploads it. Absent: it is not known. */
+  /** The project that the blob is charged to, or the `logsAccount` of that project. Absent: it is not known. */
   readonly project?: string | undefined;
   readonly acknowledge?: Acknowledge;
   /** Called while the bytes are written to a temporary file, if they are. They are not verified yet. */
@@ -75,6 +75,8 @@ export interface BlobStore {
   open(name: BlobName, range?: ByteRange): Promise<Blob>;
   /** Null when no member has the blob. */
   stat(name: BlobName): Promise<{ readonly size: number } | null>;
+  /** Keeps a stored blob like a log of the project, until this time in milliseconds. @throws as `open` and `put` */
+  keepAsLog(name: BlobName, project: string, keepUntil: number): Promise<void>;
   /** The blobs that no member has, in the given order. */
   missing(names: readonly WantedBlob[]): Promise<readonly BlobName[]>;
   /** The blobs in the format of `node/blobs/export-blobs.ts`, for a backup. */

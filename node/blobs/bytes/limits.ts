@@ -39,11 +39,23 @@ export const BLOB_LIMITS = {
   /** This fraction of the disk stays free, up to `reservedBytes`: a node stops when it cannot write its log. */
   reservedPart: 0.05,
   reservedBytes: 512 * MIB,
-  /** When there is no room, at least this fraction of the capacity is evicted at once. */
+  /** When there is no room, this fraction of the capacity is evicted at once, up to `evictedBytes`: puts wait for it. */
   evictedPart: 1 / 64,
-  /** Blobs that were used within this time outlast outputs, as long as they take at most this part of the store. */
-  freshMs: 10 * 60_000,
-  freshPart: 1 / 8,
+  evictedBytes: 256 * MIB,
+  /** Names give way in steps of at least this part of their kind, because the needed blobs must then be marked again. */
+  releasedPart: 1 / 8,
+  /** An eviction waits this long for names to be deleted. */
+  releaseMs: 10_000,
+  /** Blobs that were stored or used within this time give way last. */
+  recentMs: 10 * 60_000,
+  /** For at least this many of the newest outputs and logs, the time at which they were stored is remembered. */
+  recentBlobs: 100_000,
+  /** A store with at most this many blobs is counted for each eviction. */
+  quickSurveyBlobs: 10_000,
+  /** A larger one is counted again when this part of its capacity was written. */
+  surveyPart: 1 / 32,
+  /** Blobs that are counted in one step. */
+  surveyBatch: 1024,
   /** Blobs per batch when space is freed. */
   evictionBatch: 256,
   /** After an attempt that evicted nothing, the next one waits this long. */

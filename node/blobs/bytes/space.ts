@@ -21,12 +21,8 @@ export interface Shortage {
   /** The bytes to free, and how many of them are needed now. */
   readonly bytes: number;
   readonly least: number;
-  /** The bytes that are free or reserved; `-Infinity` if the log lacks room. */
-  readonly room: number;
   /** Whether the disk lacks the room, and not the capacity for blobs. */
   readonly isOnDisk?: boolean;
-  /** The project that puts a blob; null: it is not known. */
-  readonly project: string | null;
 }
 
 export interface ReserveOptions {
@@ -109,8 +105,8 @@ export class Space {
     };
     const take = async (more: number, moreOnDisk = more): Promise<void> => {
       await this.#takeFor(uploader, more, async () => {
-        await this.#expectDisk(() => (moreOnDisk > 0 ? moreOnDisk + this.#unwritten : 0), project);
-        await this.#makeRoom(more, project);
+        await this.#expectDisk(() => (moreOnDisk > 0 ? moreOnDisk + this.#unwritten : 0));
+        await this.#makeRoom(more);
         this.#reserved += more;
         held += more;
         this.#unwritten += moreOnDisk;
@@ -128,7 +124,7 @@ export class Space {
     return {
       growTo: async (wanted) => {
         if (wanted <= held) {
-          if (this.#missingOnDisk(0).missing > 0) await this.#lock.run(() => this.#expectDisk(() => 0, project));
+          if (this.#missingOnDisk(0).missing > 0) await this.#lock.run(() => this.#expectDisk(() => 0));
           return;
         }
         const { spaceStepBytes } = this.#options.limits;
@@ -145,7 +141,7 @@ export class Space {
 
   /** Evicts blobs if the disk has no room for this many bytes. @throws Fault `diskFull` */
   async expectDisk(bytes: number): Promise<void> {
-    await this.#lock.run(() => this.#expectDisk(() => bytes + this.#unwritten, null));
+    await this.#lock.run(() => this.#expectDisk(() => bytes + this.#unwritten));
   }
 
   /** Runs `take` with the lock, if the bytes are within the share of the project that uploads them. */
@@ -169,18 +165,17 @@ export class Space {
     return sum;
   }
 
-  async #makeRoom(bytes: number, project: string | null): Promise<void> {
+  async #makeRoom(bytes: number): Promise<void> {
     const { evict } = this.#dependencies;
     const { capacityBytes, limits } = this.#options;
     const missing = this.#missing(bytes);
     if (missing <= 0) return;
-    const wanted = Math.max(missing, Math.floor(capacityBytes * limits.evictedPart));
-    const room = Math.max(0, capacityBytes - this.#dependencies.used());
-    if (bytes <= capacityBytes) await evict({ bytes: wanted, least: missing, room, project });
+    const step = Math.min(Math.floor(capacityBytes * limits.evictedPart), limits.evictedBytes);
+    if (bytes <= capacityBytes) await evict({ bytes: Math.max(missing, step), least: missing });
     if (this.#missing(bytes) <= 0) return;
     throw new Fault(
       'diskFull',
-      `the blobs of this node are limited to ${capacityBytes} bytes (--blob-space), and there is no room for ${bytes} more: the stored blobs are needed, are kept for other projects or have no other copy`,
+      `the blobs of this node are limited to ${capacityBytes} bytes (--blob-space), and there is no room for ${bytes} more: the stored blobs are needed or have no other copy; see quorate storage show`,
     );
   }
 
@@ -194,13 +189,10 @@ export class Space {
   }
 
   /** @param needed called again after an eviction, because other blobs are written meanwhile */
-  async #expectDisk(needed: () => number, project: string | null): Promise<void> {
+  async #expectDisk(needed: () => number): Promise<void> {
     const { missing } = this.#missingOnDisk(needed());
     if (missing <= 0) return;
-    // While the log lacks room, nothing is protected for the sake of fairness.
-    const { missing: lacking } = this.#missingOnDisk(0);
-    const room = lacking > 0 ? Number.NEGATIVE_INFINITY : this.#reserved - this.#unwritten - lacking;
-    await this.#dependencies.evict({ bytes: missing, least: missing, room, project, isOnDisk: true });
+    await this.#dependencies.evict({ bytes: missing, least: missing, isOnDisk: true });
     const after = this.#missingOnDisk(needed());
     if (after.missing <= 0) return;
     throw new Fault(

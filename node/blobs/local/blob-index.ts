@@ -6,6 +6,7 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { BlobName, DigestFunction } from '../../../src/content/cas/digest.ts';
 import { type Database, openDatabase, repairDatabase } from '../../platform/fs/database.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
+import { buildCacheAccount } from './accounts.ts';
 import {
   blobKey,
   type BlobRow,
@@ -27,9 +28,29 @@ export interface IndexedBlob extends BlobRow {
   readonly name: BlobName;
 }
 
-export interface UsedBlob extends IndexedBlob {
-  /** The project for which it is kept until `lastUse`; null: none, or it is not known. */
-  readonly project: string | null;
+export interface BlobUse extends Pick<IndexedBlob, 'name' | 'lastUse'> {
+  /** See `accounts.ts`. Null: it is not known. */
+  readonly account: string | null;
+}
+
+export interface UsedBlob extends IndexedBlob, BlobUse {}
+
+/** A part of the blobs in the order of their last use. */
+export interface UseQuery {
+  /** The number of blobs that are examined. */
+  readonly limit: number;
+  /** The `last` of the previous page. Null: the page begins at `from`. */
+  readonly after: Pick<BlobUse, 'name' | 'lastUse'> | null;
+  /** The earliest last use. Default: 0. */
+  readonly from?: number;
+  /** Selects blobs before their rows are read. Default: all. */
+  readonly where?: (use: BlobUse) => boolean;
+}
+
+export interface UsePage {
+  readonly blobs: readonly UsedBlob[];
+  /** The last blob that was examined; null if no more follow. */
+  readonly last: BlobUse | null;
 }
 
 interface Totals {
@@ -47,7 +68,7 @@ export interface RowChange {
 }
 
 interface SetOptions {
-  /** For which the blobs are kept until their `lastUse`. A row whose `lastUse` stays keeps its project. */
+  /** The project or account that the blobs are charged to. Without one, or if its `lastUse` stays, a row keeps its own. */
   readonly project?: string | undefined;
   /** Whether to wait until the change is durable. */
   readonly sync: boolean;
@@ -83,6 +104,7 @@ export class BlobIndex {
   /** A new id when the index was recreated, which signals to other members that blobs stored here may be gone. */
   readonly storeId: string;
   readonly #location: string;
+  readonly #now: () => number;
   #database: Database<Uint8Array>;
   #totals: Totals;
   #packs: PackRecords;
@@ -94,33 +116,36 @@ export class BlobIndex {
 
   /**
    * An unreadable index is repaired as far as possible, or replaced by an empty one.
+   * @param now milliseconds since the epoch
    * @throws Fault `diskFull`, `diskFailed`
    */
-  static async open(location: string): Promise<BlobIndex> {
+  static async open(location: string, now: () => number = Date.now): Promise<BlobIndex> {
     const opened = await openDatabase<Uint8Array>(location, OPTIONS).catch((error: unknown) => {
       if (error instanceof Fault && error.code !== 'diskFull') return null;
       throw error;
     });
-    if (opened !== null) return await BlobIndex.#read(location, opened);
-    return await BlobIndex.#read(location, (await openRepaired(location)) ?? (await openEmpty(location)));
+    if (opened !== null) return await BlobIndex.#read(location, opened, now);
+    return await BlobIndex.#read(location, (await openRepaired(location)) ?? (await openEmpty(location)), now);
   }
 
-  static async #read(location: string, database: Database<Uint8Array>): Promise<BlobIndex> {
+  static async #read(location: string, database: Database<Uint8Array>, now: () => number): Promise<BlobIndex> {
     const stored = await database.get(noteKey('store'));
     const storeId = stored === undefined ? randomBytes(9).toString('base64url') : Buffer.from(stored).toString();
     if (stored === undefined) await database.put(noteKey('store'), Buffer.from(storeId));
     const totals = decodeTotals(await database.get(noteKey('totals')));
-    return new BlobIndex({ location, database, storeId, totals, packs: await PackRecords.read(database) });
+    return new BlobIndex({ location, now, database, storeId, totals, packs: await PackRecords.read(database) });
   }
 
   private constructor(opened: {
     readonly location: string;
+    readonly now: () => number;
     readonly database: Database<Uint8Array>;
     readonly storeId: string;
     readonly totals: Totals;
     readonly packs: PackRecords;
   }) {
     this.#location = opened.location;
+    this.#now = opened.now;
     this.#database = opened.database;
     this.storeId = opened.storeId;
     this.#totals = opened.totals;
@@ -167,7 +192,7 @@ export class BlobIndex {
   /**
    * The caller must serialise changes of the same blob.
    * @param before the row that `row` returned
-   * @param project for which the blob is kept until `lastUse`
+   * @param project as in `SetOptions`
    */
   async set(name: BlobName, row: BlobRow, before: BlobRow | null, project?: string): Promise<void> {
     await this.setAll([{ name, row, before }], { project, sync: false });
@@ -178,12 +203,15 @@ export class BlobIndex {
     const operations: Operation[] = [];
     const packs: PackChange[] = created === undefined ? [] : [[created.pack, created]];
     const added = { blobs: 0, bytes: 0 };
-    const value = project === undefined ? NOTHING : Buffer.from(project);
-    for (const { name, row, before, bytes } of changes) {
+    const now = this.#now();
+    const earlier = project === undefined && changes.some(isNewUse) ? await this.#accountsBefore(changes) : [];
+    for (const [at, { name, row, before, bytes }] of changes.entries()) {
       operations.push({ type: 'put', key: blobKey(name), value: rowBytes(row) });
       if (before?.lastUse !== row.lastUse) {
+        const owner = project ?? earlier[at] ?? undefined;
+        const account = owner === undefined || row.lastUse > now ? owner : buildCacheAccount(owner);
         if (before !== null) operations.push({ type: 'del', key: useKey(name, before.lastUse) });
-        operations.push({ type: 'put', key: useKey(name, row.lastUse), value });
+        operations.push(putUse(name, row, account));
       }
       if (bytes !== undefined) operations.push({ type: 'put', key: bytesKey(name), value: bytes });
       if (before?.packed?.pack !== row.packed?.pack) {
@@ -216,8 +244,8 @@ export class BlobIndex {
     if (value === null) return;
     // The value must be written again: syncing a later write is not enough, since LevelDB may have closed the log file
     // that holds the first one.
-    const project = await this.projectOf(name, row);
-    await this.#change([...putRow(name, row, project), { type: 'put', key: bytesKey(name), value }], NO_BLOBS, true);
+    const account = await this.accountOf(name, row);
+    await this.#change([...putRow(name, row, account), { type: 'put', key: bytesKey(name), value }], NO_BLOBS, true);
   }
 
   async remove(name: BlobName, row: BlobRow): Promise<void> {
@@ -233,32 +261,28 @@ export class BlobIndex {
     });
   }
 
-  /** The project for which a blob is kept until its `lastUse`, if it has one. */
-  async projectOf(name: BlobName, { lastUse }: Pick<BlobRow, 'lastUse'>): Promise<string | undefined> {
-    return decodeProject(await this.#reading(() => this.#database.getSync(useKey(name, lastUse)))) ?? undefined;
+  /** The account that a blob is charged to, if that is known. */
+  async accountOf(name: BlobName, { lastUse }: Pick<BlobRow, 'lastUse'>): Promise<string | undefined> {
+    return decodeAccount(await this.#reading(() => this.#database.getSync(useKey(name, lastUse)))) ?? undefined;
   }
 
-  /**
-   * Least recently used first, of the blobs whose last use is within the times.
-   * @param after the last blob of the previous batch; null starts at the beginning
-   */
-  async leastUsed(
-    limit: number,
-    after: { name: BlobName; lastUse: number } | null,
-    { from = 0, to }: { readonly from?: number; readonly to?: number } = {},
-  ): Promise<readonly UsedBlob[]> {
+  /** Least recently used first. */
+  async leastUsed({ limit, after, from = 0, where = () => true }: UseQuery): Promise<UsePage> {
     const start = after === null ? { gte: usesAt(from) } : { gt: useKey(after.name, after.lastUse) };
-    const lt = to === undefined ? Buffer.of(LETTERS.use + 1) : usesAt(to + 1);
+    const lt = Buffer.of(LETTERS.use + 1);
     const entries = await this.#reading(() => this.#database.iterator({ ...start, lt, limit }).all());
-    const used = entries.flatMap(([key, value]) => {
+    const uses = entries.flatMap(([key, value]) => {
       const use = readUseKey(key);
-      return use === null ? [] : [{ ...use, project: decodeProject(value) }];
+      return use === null ? [] : [{ ...use, account: decodeAccount(value) }];
     });
-    const rows = await this.rows(used.map(({ name }) => name));
-    return used.flatMap((use, at) => {
+    const selected = uses.filter(where);
+    const rows = await this.rows(selected.map(({ name }) => name));
+    // A blob that was used or removed meanwhile no longer belongs at this place.
+    const blobs = selected.flatMap((use, at) => {
       const row = rows[at] ?? null;
-      return row === null ? [] : [{ ...row, ...use }];
+      return row === null || row.lastUse > use.lastUse ? [] : [{ ...row, ...use }];
     });
+    return { blobs, last: entries.length < limit ? null : (uses.at(-1) ?? null) };
   }
 
   /** Ordered by name. @param after null starts at the beginning */
@@ -300,6 +324,12 @@ export class BlobIndex {
     this.#isClosed = true;
     await this.#reopening?.catch(() => undefined);
     await this.#database.close();
+  }
+
+  async #accountsBefore(changes: readonly RowChange[]): Promise<readonly (string | null)[]> {
+    return await this.#reading(() =>
+      changes.map(({ name, before }) => before && decodeAccount(this.#database.getSync(useKey(name, before.lastUse)))),
+    );
   }
 
   async #indexed(range: object): Promise<readonly IndexedBlob[]> {
@@ -394,14 +424,19 @@ async function countBlobs(database: Database<Uint8Array>): Promise<Totals> {
   return totals;
 }
 
-function putRow(name: BlobName, row: BlobRow, project?: string): Operation[] {
-  return [
-    { type: 'put', key: blobKey(name), value: rowBytes(row) },
-    { type: 'put', key: useKey(name, row.lastUse), value: project === undefined ? NOTHING : Buffer.from(project) },
-  ];
+function isNewUse({ row, before }: RowChange): boolean {
+  return before !== null && before.lastUse !== row.lastUse;
 }
 
-function decodeProject(value: Uint8Array | undefined): string | null {
+function putRow(name: BlobName, row: BlobRow, account: string | undefined): Operation[] {
+  return [{ type: 'put', key: blobKey(name), value: rowBytes(row) }, putUse(name, row, account)];
+}
+
+function putUse(name: BlobName, { lastUse }: BlobRow, account: string | undefined): Operation {
+  return { type: 'put', key: useKey(name, lastUse), value: account === undefined ? NOTHING : Buffer.from(account) };
+}
+
+function decodeAccount(value: Uint8Array | undefined): string | null {
   return value === undefined || value.length === 0 ? null : Buffer.from(value).toString();
 }
 

@@ -11,10 +11,12 @@ import { BatchPuts } from './batch-puts.ts';
 import { BlobFiles, type BlobLayout } from './blob-files.ts';
 import type { BlobIndex } from './blob-index.ts';
 import { BlobPuts, Unsynced } from './blob-puts.ts';
-import { Eviction, type EvictionDependencies, Pins } from './eviction.ts';
+import { Eviction, type EvictionDependencies } from './eviction.ts';
 import { type BlobRow, hasFile } from './index-format.ts';
 import type { PackFiles } from './pack-files.ts';
 import { Packs } from './packs.ts';
+import { Pins } from './pins.ts';
+import { RecentBlobs } from './recent-blobs.ts';
 import { StoredBlobs } from './stored-blobs.ts';
 
 export interface LocalStoreDependencies {
@@ -37,6 +39,7 @@ export interface LocalStoreOptions {
 export interface StoreHooks {
   readonly needed: EvictionDependencies['needed'];
   readonly quotas: EvictionDependencies['quotas'];
+  readonly releaseNames: EvictionDependencies['releaseNames'];
   readonly expectShare: SpaceDependencies['expectShare'];
   /** Whether the copies on other nodes allow the eviction. */
   readonly mayEvict: (names: readonly BlobName[]) => Promise<readonly boolean[]>;
@@ -47,8 +50,9 @@ export interface StoreHooks {
 
 /** For a single node: no blob has to be on another one. */
 const STANDALONE_HOOKS: StoreHooks = {
-  needed: { mark: async () => true, has: () => false, forgetStale: () => false },
+  needed: { mark: async () => true, has: () => false, forgetStale: () => false, parts: () => [] },
   quotas: () => new Map(),
+  releaseNames: async () => false,
   expectShare: async () => {},
   mayEvict: async (names) => names.map(() => true),
   onLost: () => {},
@@ -74,6 +78,8 @@ export class LocalStore {
   readonly #stored: StoredBlobs;
   readonly #puts: BlobPuts;
   readonly #pins: Pins;
+  readonly #recent: RecentBlobs;
+  readonly #now: () => number;
   #hooks = STANDALONE_HOOKS;
 
   constructor(dependencies: LocalStoreDependencies, { capacityBytes, limits }: LocalStoreOptions) {
@@ -84,7 +90,9 @@ export class LocalStore {
     this.disk = disk;
     this.#limits = limits;
     this.#files = new BlobFiles({ layout, disk }, limits);
+    this.#now = now;
     this.#pins = new Pins(now);
+    this.#recent = new RecentBlobs(now, limits);
     const parts = { index, files: this.#files, locks: this.#locks, now };
     this.#stored = new StoredBlobs(
       { ...parts, packs: packFiles, onLost: (name, size) => this.#hooks.onLost(name, size) },
@@ -103,12 +111,16 @@ export class LocalStore {
       {
         index,
         now,
+        recent: this.#recent,
+        capacityBytes: () => Math.min(this.space.bytes, index.bytes + disk.roomNow(layout.folder).free),
         needed: {
           mark: () => this.#hooks.needed.mark(),
           has: (name, size) => this.#hooks.needed.has(name, size),
           forgetStale: () => this.#hooks.needed.forgetStale(),
+          parts: () => this.#hooks.needed.parts(),
         },
         quotas: () => this.#hooks.quotas(),
+        releaseNames: (project, kind, part) => this.#hooks.releaseNames(project, kind, part),
         mayEvict: (names) => this.#hooks.mayEvict(names),
         remove: (name) => this.#removeUnless(name, () => this.#stored.wasUsedDuringEviction(name)),
       },
@@ -204,7 +216,9 @@ export class LocalStore {
   /** Like `useAll` for blobs that need not be durable. @returns their rows as they were before this use */
   async useRows(names: readonly BlobName[]): Promise<readonly (BlobRow | null)[]> {
     await this.#stored.recheckAfterLoss(names);
-    return await this.#stored.use(names, 'reported');
+    const rows = await this.#stored.use(names, 'reported');
+    for (const [at, name] of names.entries()) this.#noteIfKept(name, rows[at]?.lastUse ?? null);
+    return rows;
   }
 
   /**
@@ -227,6 +241,7 @@ export class LocalStore {
    * @throws Rejection `storageFull`; Fault `diskFull`, `diskFailed`. Some of the blobs may be stored then
    */
   async putMany(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
+    for (const { name } of blobs) this.#noteIfKept(name, options.keepUntil);
     return await this.#batches.put(blobs, options);
   }
 
@@ -236,6 +251,7 @@ export class LocalStore {
    * @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`, `diskFailed`; and the errors of `source`
    */
   async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions): Promise<Stored> {
+    this.#noteIfKept(name, options.keepUntil);
     return await this.#puts.put(name, source, options);
   }
 
@@ -245,12 +261,14 @@ export class LocalStore {
    * @throws as `put`; Rejection `notFound`
    */
   async adopt(name: BlobName, path: string, options: Omit<PutOptions, 'size'>): Promise<Stored> {
+    this.#noteIfKept(name, options.keepUntil);
     return await this.#puts.adopt(name, path, options);
   }
 
   /** Accepts a file in the folder `incoming` whose bytes the caller has verified and synced, without reading it. */
-  async addVerified(...file: Parameters<BlobPuts['addVerified']>): Promise<Stored> {
-    return await this.#puts.addVerified(...file);
+  async addVerified(...[name, file, options]: Parameters<BlobPuts['addVerified']>): Promise<Stored> {
+    this.#noteIfKept(name, options.keepUntil);
+    return await this.#puts.addVerified(name, file, options);
   }
 
   /** @throws Rejection `notFound`, `invalidRequest`; while reading Fault `corrupt`, `diskFailed` */
@@ -284,6 +302,7 @@ export class LocalStore {
 
   /** Counts as storing the blob again. @returns false when the blob is absent */
   async use(name: BlobName, keepUntil: number | null, project?: string): Promise<boolean> {
+    this.#noteIfKept(name, keepUntil);
     const [row] = await this.#stored.use([name], 'stored', { keepUntil, project });
     return row !== null;
   }
@@ -305,6 +324,10 @@ export class LocalStore {
   /** Removes a copy that this node need not hold. @returns false when it is absent or pinned */
   async remove(name: BlobName): Promise<boolean> {
     return await this.#removeUnless(name, () => this.#pins.has(name));
+  }
+
+  #noteIfKept(name: BlobName, keepUntil: number | null): void {
+    if (keepUntil !== null && keepUntil > this.#now()) this.#recent.add(name);
   }
 
   async #removeUnless(name: BlobName, mustStay: () => boolean): Promise<boolean> {
@@ -345,6 +368,7 @@ export class LocalStore {
   }
 
   async close(): Promise<void> {
+    await this.eviction.stop();
     await this.index.close();
   }
 }

@@ -31,8 +31,8 @@ export async function openLocalStore(folder: string, options: OpenStoreOptions):
     await makeFolders(disk, layout);
     const packFiles = new PackFiles({ layout, disk });
     const packsOnDisk = await packFiles.list();
-    const index = await BlobIndex.open(layout.index);
     const now = options.now ?? Date.now;
+    const index = await BlobIndex.open(layout.index, now);
     return new LocalStore(
       { layout, disk, index, packFiles, packsOnDisk, now },
       { capacityBytes: options.capacityBytes, limits },

@@ -1,5 +1,5 @@
 import { Semaphore } from '../../../src/async/semaphore.ts';
-import { type Need, type NeededSize, type Precision, USES } from './needs.ts';
+import { type Need, type NeededPart, type NeededSize, type Precision, USES, USES_OF_JOBS } from './needs.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { NeededSet, type NeededSetDependencies, type Totals } from './needed-set.ts';
 
@@ -12,8 +12,6 @@ export interface NeededAccountDependencies extends NeededSetDependencies {
 
 /** A set is read again when it counts this many more dropped needs than current ones, which limits its memory. */
 const SURPLUS_DROPPED = 1000;
-
-const USES_OF_JOBS = USES.filter((use) => use !== 'names');
 
 /**
  * What one top-level project and all below it need. What its jobs need beyond the budget is not marked.
@@ -111,11 +109,16 @@ export class NeededAccount {
     return { bytes: this.totals.bytes, inputs, hasTooManyEntries: this.#hasTooManyEntries() };
   }
 
+  /** As far as they have been read. */
+  parts(): readonly NeededPart[] {
+    return Array.from(this.#sets.values(), ({ project, use, bytes }) => ({ project, use, bytes }));
+  }
+
   async #readNew(uses: readonly Need['use'][]): Promise<void> {
     for (const use of uses) {
       for (const set of this.#sets.values()) {
         while (set.use === use && !set.isRead) {
-          if (use === 'names') await set.step(Infinity);
+          if (set.isOfNames) await set.step(Infinity);
           else if (this.#hasTooManyEntries()) set.cut();
           else await set.step(this.#dependencies.budget());
         }

@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { toRejection } from '../../../src/base/refusal.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
@@ -12,6 +13,7 @@ import {
   isExempt,
   type Need,
   type NeededChange,
+  type NeededPart,
   type NeededSize,
   type Precision,
   refuseOverSpace,
@@ -51,6 +53,10 @@ export class NeededBlobs {
   #reviewedAt = Number.NEGATIVE_INFINITY;
   #marks: BloomFilter | null = null;
   #isStale = false;
+  /** The marks were cleared, and not all are set again. */
+  #isIncomplete = false;
+  /** A second caller must wait for the accounts that the first one is still reading. */
+  readonly #marking = new Semaphore(1);
 
   constructor(dependencies: NeededBlobsDependencies, limits: BlobLimits) {
     this.#dependencies = dependencies;
@@ -124,7 +130,15 @@ export class NeededBlobs {
    * @returns false while the needed blobs are unknown, when nothing may be evicted
    */
   async mark(): Promise<boolean> {
-    if (!this.#isKnown) return false;
+    return this.#isKnown && (await this.#marking.run(() => this.#markChanged()));
+  }
+
+  /** The sizes of what is marked. They include dropped needs until `forgetStale` is called. */
+  parts(): readonly NeededPart[] {
+    return [...this.#accounts.values()].flatMap((account) => account.parts());
+  }
+
+  async #markChanged(): Promise<boolean> {
     const { logger } = this.#dependencies;
     this.#review();
     // The loop also visits the accounts that change while it waits.
@@ -143,11 +157,13 @@ export class NeededBlobs {
         return false;
       }
     }
+    this.#isIncomplete = false;
     return true;
   }
 
-  /** Whether the blob is marked as needed. */
+  /** Whether the blob is marked as needed. From `forgetStale` until the end of the next `mark`, every blob may be. */
   has({ hash }: BlobName, size: number): boolean {
+    if (this.#isIncomplete) return true;
     return this.#marks !== null && (this.#marks.has(hash, size) || this.#marks.has(hash, null));
   }
 
@@ -155,6 +171,7 @@ export class NeededBlobs {
   forgetStale(): boolean {
     if (!this.#isStale) return false;
     this.#isStale = false;
+    this.#isIncomplete = true;
     this.#marks?.clear();
     for (const account of this.#accounts.values()) {
       account.restart();

@@ -1,7 +1,8 @@
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type BlobName, type Digest, parseName } from '../../../src/content/cas/digest.ts';
 import type { Directory } from '../../../src/content/cas/directory.ts';
-import { keyOfNeed, type Need } from './needs.ts';
+import { isNameKind } from '../../../src/space/kinds.ts';
+import { keyOfNeed, type Need, USES_OF_JOBS } from './needs.ts';
 
 export interface NeededSetDependencies {
   /** Null when no member has the folder or it is invalid. @throws Fault when that is unknown */
@@ -13,6 +14,7 @@ export interface NeededSetDependencies {
 }
 
 export interface Totals {
+  /** In those of an account, without the names that give way. */
   bytes: number;
   folders: number;
   files: number;
@@ -64,6 +66,10 @@ export class NeededSet {
     this.use = use;
     this.#dependencies = dependencies;
     this.#totals = totals;
+  }
+
+  get isOfNames(): boolean {
+    return !USES_OF_JOBS.includes(this.use);
   }
 
   get size(): number {
@@ -133,7 +139,7 @@ export class NeededSet {
   async step(budget: number): Promise<void> {
     const { added, unread } = this.#walk;
     // The trees of jobs are read one after another, so that it is the newest ones that exceed the budget.
-    const roots = unread.size > 0 ? 0 : this.use === 'names' ? READS_AT_ONCE : 1;
+    const roots = unread.size > 0 ? 0 : this.isOfNames ? READS_AT_ONCE : 1;
     for (const [key, { content, digest }] of added.entries().take(roots)) {
       added.delete(key);
       this.#enqueue({ content, name: parseName(digest) });
@@ -153,7 +159,7 @@ export class NeededSet {
     if (size === null) {
       walk.missing.add(one);
       // The blobs of a name existed when it was set, and their holders may return.
-      if (this.use === 'names') mark(one.name.hash, null);
+      if (this.isOfNames) mark(one.name.hash, null);
     } else this.#keep({ ...one.name, size }, budget);
     for (const { digest } of folder?.directory.files ?? []) {
       if (digest.size < REMEMBERED_FILE_BYTES || this.#isNew(`${digest.size} ${digest.hash}`))
@@ -181,8 +187,9 @@ export class NeededSet {
   }
 
   #count({ bytes, folders, files }: Totals): void {
+    this.#walk.bytes += bytes;
+    if (!isNameKind(this.use)) this.#totals.bytes += bytes;
     for (const totals of [this.#walk, this.#totals]) {
-      totals.bytes += bytes;
       totals.folders += folders;
       totals.files += files;
     }

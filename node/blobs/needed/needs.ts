@@ -1,8 +1,13 @@
 import { type Refusal, refuseOver } from '../../../src/base/refusal.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
+import { NAME_KINDS } from '../../../src/space/kinds.ts';
 
-/** What a project needs content for. If not all of it may stay, the uses count in this order. */
-export const USES = ['names', 'inputs', 'outputs'] as const;
+/**
+ * What a project needs content for. If not all of it may stay, the uses count in this order. `names` are the lasting ones.
+ * The other kinds of names give way when space runs out, so they do not count towards the share of their project.
+ */
+export const USES = ['names', ...NAME_KINDS, 'inputs', 'outputs'] as const;
+export const USES_OF_JOBS: readonly Need['use'][] = ['inputs', 'outputs'];
 
 /** Content that a project keeps from eviction. */
 export interface Need {
@@ -12,6 +17,11 @@ export interface Need {
   readonly content: 'tree' | 'blob';
   /** For example `sha256:…`. */
   readonly digest: string;
+}
+
+/** The size of all that a project needs for one use, with one copy of each blob. */
+export interface NeededPart extends Pick<Need, 'project' | 'use'> {
+  readonly bytes: number;
 }
 
 export interface StorageLimits {
@@ -37,7 +47,7 @@ export type NeededChange =
  */
 export type Precision = 'jobs' | 'all' | 'exactJobs' | 'exact';
 
-/** What a top-level project and all below it keep from eviction. Sizes are in bytes, with one copy of each blob. */
+/** What a top-level project and all below it keep from giving way. Sizes are in bytes, with one copy of each blob. */
 export interface NeededSize {
   readonly bytes: number;
   /** The most that they may keep. */

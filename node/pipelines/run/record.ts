@@ -6,6 +6,7 @@ import { formatDuration } from '../../../src/base/units.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
+import { PIPELINE_SPACE } from '../../../src/content/content-name.ts';
 import type { GivenVariables } from '../../../src/gitlab/job/variables.ts';
 import { CHILD_LABEL, GROUP_LABELS } from '../../../src/pipelines/pipeline.ts';
 import { download, putBlob } from '../../client/stored-content.ts';
@@ -16,7 +17,6 @@ import type { Plan } from '../plan/plan.ts';
 /** What the cluster stores of a pipeline besides its group and its jobs: docs/internals/formats.md#pipelines. */
 
 const VERSION = 1;
-const SPACE = 'pipeline';
 export const RETENTION = formatDuration(LIMITS.pipelineTtlMs);
 
 export const LABELS = {
@@ -86,14 +86,14 @@ export async function storeRecord(client: QuorateClient, project: string | undef
   return digest;
 }
 
-/** Protects content from eviction for as long as a pipeline may need it. */
+/** Keeps content for as long as a pipeline can be continued, unless it has to give way after the pipeline has ended. */
 export async function keep(
   { names }: QuorateClient,
   project: string | undefined,
   digest: string,
   content: 'blob' | 'tree',
 ): Promise<ContentNameView> {
-  return await names.set({ space: SPACE, project, name: digest, digest, content, ttl: RETENTION });
+  return await names.set({ space: PIPELINE_SPACE, project, name: digest, digest, content, ttl: RETENTION });
 }
 
 /** @throws Rejection `gone`, `wrongVersion` or `tooLarge` */
@@ -108,7 +108,8 @@ export async function readRecord<Stored extends object>(client: QuorateClient, d
 
 function throwGone(error: unknown): never {
   if (!(error instanceof ApiError) || error.code !== 'notFound') throw error;
-  const why = 'the cluster no longer has the plan of the pipeline, as after a backup was restored';
+  const why =
+    'the cluster no longer has the plan of the pipeline, because it gave way to newer content or a backup was restored';
   throw new Rejection('gone', `${why}: cancel the pipeline if it still runs, and start a new one`);
 }
 

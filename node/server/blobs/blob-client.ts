@@ -5,6 +5,7 @@ import type { RegistryMirror } from '../../blobs/api/registry-mirror.ts';
 import type { WorkerBlobs } from '../../blobs/api/worker-blobs.ts';
 import type { BlobHost, BlobHostOptions } from '../../blobs/blob-host.ts';
 import type { BlobThreadCalls, BlobThreadData, MainThreadCalls } from '../../blobs/blob-thread.ts';
+import type { ReleaseNames } from '../../blobs/local/eviction.ts';
 import type { LogArchives } from '../../blobs/log-archives.ts';
 import type { NeededChange } from '../../blobs/needed/needs.ts';
 import { forwardCalls } from '../../platform/threads/thread-calls.ts';
@@ -20,7 +21,16 @@ export interface BlobClient
     WorkerBlobs,
     Pick<
       BlobHost,
-      'need' | 'measure' | 'setMembers' | 'setLevel' | 'setKeys' | 'bulkAddresses' | 'reaches' | 'handOver' | 'figures'
+      | 'need'
+      | 'measure'
+      | 'usage'
+      | 'setMembers'
+      | 'setLevel'
+      | 'setKeys'
+      | 'bulkAddresses'
+      | 'reaches'
+      | 'handOver'
+      | 'figures'
     >,
     Pick<BlobThreadCalls, 'serveGrpc' | 'close'> {}
 
@@ -30,6 +40,7 @@ export interface BlobClientDependencies {
   readonly logger: Logger;
   /** Called if the thread crashes, which is a bug. */
   readonly onFatal: (error: Error) => void;
+  readonly releaseNames: ReleaseNames;
   /** Called with each write of outputs or logs. */
   readonly onJobWrite?: (write: Promise<unknown>) => void;
 }
@@ -44,9 +55,11 @@ export async function startBlobClient(
   dependencies: BlobClientDependencies,
   options: BlobHostOptions,
 ): Promise<BlobClient> {
-  const thread = await startThread(dependencies, options);
   const unsentNeeds: NeededChange[] = [];
   let needsTimer: NodeJS.Timeout | undefined;
+  // The eviction that has asked must learn what is no longer needed before it gets the answer.
+  const releaseNames: ReleaseNames = (...names) => dependencies.releaseNames(...names).finally(sendNeeds);
+  const thread = await startThread({ ...dependencies, releaseNames }, options);
 
   function sendNeeds(): void {
     clearTimeout(needsTimer);
@@ -87,7 +100,7 @@ export async function startBlobClient(
 }
 
 async function startThread(
-  { entry, logger: parent, onFatal }: BlobClientDependencies,
+  { entry, logger: parent, onFatal, releaseNames }: BlobClientDependencies,
   options: BlobHostOptions,
 ): Promise<Thread<BlobThreadCalls>> {
   const logger = parent.child({ part: 'blobs' });
@@ -101,6 +114,7 @@ async function startThread(
     },
   });
   thread.serve<MainThreadCalls>({
+    releaseNames,
     log(line) {
       const { level, time: _time, msg = '', ...fields } = JSON.parse(line) as Record<string, unknown>;
       logger[LOG_LEVELS[Number(level)] ?? 'info'](fields, String(msg));

@@ -7,13 +7,21 @@ import type { Schedule } from '../../../src/schedules/schedule.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import { keyOfNeed, type Need, type NeededChange, type StorageLimits } from '../../blobs/needed/needs.ts';
 import type { Replica } from '../replica/replica.ts';
-import { exemptProjects, needsOfName, needsOfSpec, readStorageLimits, type TeamsState } from './storage-claims.ts';
+import { PipelineNeeds, type PipelineNeedsDependencies } from './pipeline-needs.ts';
+import {
+  exemptProjects,
+  needsOfName,
+  needsOfOutputs,
+  needsOfSpec,
+  readStorageLimits,
+  type TeamsState,
+} from './storage-claims.ts';
 
 const RETRY_MS = 500;
 
-export interface NeedFeedDependencies {
+export interface NeedFeedDependencies extends Pick<PipelineNeedsDependencies, 'jobsOfGroup'> {
   readonly replica: {
-    readonly state: Pick<Replica['state'], 'jobs' | 'names' | 'schedules'> & TeamsState;
+    readonly state: Pick<Replica['state'], 'jobs' | 'names' | 'schedules' | 'pipelines' | 'groups'> & TeamsState;
     barrier(): Promise<void>;
   };
   /** Finds a job, unfinished or final. @returns null when there is none with this ID */
@@ -26,18 +34,19 @@ export interface NeedFeedDependencies {
 interface Awaited {
   /** The number of those jobs. */
   dependents: number;
-  /** The tree of its outputs, or null if there is none yet. */
-  tree: Need | null;
+  /** Empty until it has ended. */
+  outputs: readonly Need[];
 }
 
 /**
  * Reports to the blob thread what must not be evicted: what names stand for, the inputs of unfinished jobs and of
- * schedules, and the outputs of the jobs on which these depend. Each tree is reported once for a project, however many
- * jobs need it, and a job without files costs nothing.
+ * schedules, the outputs of the jobs on which these depend, and what running pipelines need. Each tree is reported once for
+ * a project, however many jobs need it, and a job without files costs nothing.
  */
 export class NeedFeed {
   readonly #dependencies: NeedFeedDependencies;
   readonly #needed = new NeededCounts();
+  readonly #pipelines: PipelineNeeds;
   /** The names that are counted, by key. */
   readonly #names = new Map<string, ContentName>();
   readonly #schedules = new Map<string, Schedule>();
@@ -55,6 +64,11 @@ export class NeedFeed {
 
   constructor(dependencies: NeedFeedDependencies) {
     this.#dependencies = dependencies;
+    this.#pipelines = new PipelineNeeds({
+      ...dependencies,
+      replace: (before, now) => this.#replace(before, now),
+      onLoaded: () => this.#report(),
+    });
   }
 
   /** Starts the feed. No blob is evicted before the feed has caught up. */
@@ -70,6 +84,7 @@ export class NeedFeed {
 
   stop(): void {
     this.#stopped = true;
+    this.#pipelines.clear();
     this.#reported.resolve();
   }
 
@@ -86,6 +101,10 @@ export class NeedFeed {
 
   has(need: Need): boolean {
     return this.#needed.has(need);
+  }
+
+  belongsToRunningPipeline(job: JobId): boolean {
+    return this.#pipelines.hasJob(job);
   }
 
   /** Counts content as needed before the state does. @returns the function that ends this */
@@ -106,6 +125,7 @@ export class NeedFeed {
       if (change.kind === 'job') this.#onJob(change.job, change.before);
       else if (change.kind === 'contentName') this.#onName(change.key, change.name);
       else if (change.kind === 'schedule') this.#onSchedule(change.name, change.schedule);
+      else if (change.kind === 'pipeline' || change.kind === 'group') this.#pipelines.pipelineChanged(change.id);
     }
     if (this.#haveLimitsChanged(changes)) this.#reportLimits();
     this.#report();
@@ -124,11 +144,13 @@ export class NeedFeed {
 
   #count(): void {
     for (const part of [this.#needed, this.#names, this.#schedules, this.#awaited, this.#unknown]) part.clear();
+    this.#pipelines.clear();
     this.#state = 'counting';
-    const { jobs, names, schedules } = this.#dependencies.replica.state;
+    const { jobs, names, schedules, pipelines } = this.#dependencies.replica.state;
     for (const job of jobs.values()) this.#enter(job);
     for (const [key, name] of names) this.#onName(key, name);
     for (const [key, schedule] of schedules) this.#onSchedule(key, schedule);
+    for (const id of pipelines.keys()) this.#pipelines.pipelineChanged(id);
     for (const held of this.#held) this.#add(held);
     this.#reportLimits();
     this.#report();
@@ -136,6 +158,7 @@ export class NeedFeed {
 
   #onJob(job: Job, before: Job['state'] | null): void {
     const wasFinal = before === null || isFinalState(before);
+    if (wasFinal || isFinal(job)) this.#pipelines.jobChanged(job);
     if (!isFinal(job)) {
       if (wasFinal) this.#enter(job);
       return;
@@ -168,6 +191,11 @@ export class NeedFeed {
     for (const need of needs) this.#needed.drop(need);
   }
 
+  #replace(before: readonly Need[], now: readonly Need[]): void {
+    this.#add(now);
+    this.#drop(before);
+  }
+
   #enter({ spec, plan }: Job): void {
     this.#add(needsOfSpec(spec));
     for (const { job: id } of plan.dependsOn) {
@@ -176,7 +204,7 @@ export class NeedFeed {
         known.dependents += 1;
         continue;
       }
-      this.#awaited.set(id, { dependents: 1, tree: null });
+      this.#awaited.set(id, { dependents: 1, outputs: [] });
       if (!this.#dependencies.replica.state.jobs.has(id)) this.#unknown.add(id);
     }
   }
@@ -188,18 +216,16 @@ export class NeedFeed {
       const known = this.#awaited.get(id);
       if (known === undefined || (known.dependents -= 1) > 0) continue;
       this.#awaited.delete(id);
-      if (known.tree !== null) this.#needed.drop(known.tree);
+      this.#drop(known.outputs);
     }
   }
 
-  #ended({ id, past, plan: { project } }: Job): void {
-    const awaited = this.#awaited.get(id);
+  #ended(job: Job): void {
+    const awaited = this.#awaited.get(job.id);
     if (awaited === undefined) return;
-    const digest = past.at(-1)?.outputs?.rootDigest;
-    const tree: Need | null = digest === undefined ? null : { project, use: 'outputs', content: 'tree', digest };
-    if (tree !== null) this.#needed.add(tree);
-    if (awaited.tree !== null) this.#needed.drop(awaited.tree);
-    awaited.tree = tree;
+    const outputs = needsOfOutputs(job);
+    this.#replace(awaited.outputs, outputs);
+    awaited.outputs = outputs;
   }
 
   #haveLimitsChanged(changes: readonly ChangeEvent[]): boolean {
@@ -220,7 +246,7 @@ export class NeedFeed {
   #report(): void {
     if (this.#unknown.size > 0) void this.#findUnknown();
     if (this.#state === 'counting') {
-      if (this.#unknown.size > 0) return;
+      if (this.#unknown.size > 0 || !this.#pipelines.isLoaded) return;
       this.#state = 'reporting';
       this.#dependencies.blobs.need(this.#needed.takeAll());
       this.#reported.resolve();

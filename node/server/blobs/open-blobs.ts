@@ -3,6 +3,7 @@ import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { every } from '../../platform/every.ts';
 import { encodeNodeKey } from '../../platform/libp2p/identity.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import type { Membership } from '../cluster/membership.ts';
@@ -16,6 +17,7 @@ import { registerBlobMetrics } from './blob-metrics.ts';
 import { checkBulkPort, CopiesWarning } from './bulk-warnings.ts';
 import { FirstContact } from './first-contact.ts';
 import { MemberFeed } from './member-feed.ts';
+import { NameRelease } from './name-release.ts';
 import { NeedFeed, type NeedFeedDependencies } from './need-feed.ts';
 import { StorageAdmission } from './storage-admission.ts';
 
@@ -29,8 +31,9 @@ export interface OpenBlobsDependencies {
   readonly isLeaving: (id: NodeId) => boolean;
   /** Called when the blob thread ended unexpectedly, which is a bug. */
   readonly onFatal: (error: unknown) => void;
-  readonly replica: Pick<Replica, 'state' | 'leader' | 'consensus' | 'barrier' | 'propose' | 'setGate'>;
+  readonly replica: Pick<Replica, 'state' | 'leader' | 'isLeader' | 'consensus' | 'barrier' | 'propose' | 'setGate'>;
   readonly findJob: NeedFeedDependencies['findJob'];
+  readonly jobsOfGroup: NeedFeedDependencies['jobsOfGroup'];
   readonly logger: Logger;
   readonly warnings: Pick<NodeWarnings, 'set'>;
   readonly registry: Registry;
@@ -48,17 +51,26 @@ export interface OpenedBlobs {
   readonly storage: StorageAdmission;
 }
 
+const COUNT_NAMES_EVERY_MS = 60_000;
+
 /** @throws as `startBlobClient` */
 export async function openBlobs(
   dependencies: OpenBlobsDependencies,
   shutdown: AsyncDisposableStack,
 ): Promise<OpenedBlobs> {
-  const { config, parts, network, membership, isLeaving, onFatal, logger, registry, replica, findJob } = dependencies;
+  const { config, parts, network, membership, isLeaving, onFatal, logger, registry, replica } = dependencies;
   const { self } = network;
   const warning = new CopiesWarning(dependencies.warnings);
+  const names = new NameRelease({ replica, deletionOfImage: () => null, logger });
   const blobs = shutdown.adopt(
     await startBlobClient(
-      { entry: dependencies.blobThread, logger, onFatal, onJobWrite: (write) => warning.observe(write) },
+      {
+        entry: dependencies.blobThread,
+        logger,
+        onFatal,
+        releaseNames: (project, kind, part) => names.releasePart(project, kind, part),
+        onJobWrite: (write) => warning.observe(write),
+      },
       {
         folder: parts.blobs,
         capacityBytes: config.blobs.spaceBytes,
@@ -97,10 +109,14 @@ export async function openBlobs(
   });
   firstContact.start();
   shutdown.defer(() => firstContact.stop());
-  const neededBlobs = new NeedFeed({ replica, findJob, blobs, logger });
+  const neededBlobs = new NeedFeed({ ...dependencies, blobs });
   void neededBlobs.start();
   shutdown.defer(() => neededBlobs.stop());
-  const storage = new StorageAdmission({ replica, feed: neededBlobs, blobs });
+  const storage = new StorageAdmission({ replica, feed: neededBlobs, names, blobs });
   replica.setGate(storage);
+  const keepRoom = (): void => {
+    if (replica.isLeader) names.keepRoom().catch((err: unknown) => logger.info({ err }, 'names could not be deleted'));
+  };
+  shutdown.adopt(every(COUNT_NAMES_EVERY_MS, keepRoom).unref(), (timer) => timer.stop());
   return { blobs, blobMembers, firstContact, neededBlobs, storage };
 }

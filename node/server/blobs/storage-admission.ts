@@ -1,22 +1,22 @@
-import { type Principal, SYSTEM } from '../../../src/access/auth.ts';
+import type { Principal } from '../../../src/access/auth.ts';
 import type { Consistency } from '../../../src/api/fields/fields.ts';
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
 import { type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
-import { CACHE_SPACE, nameKey } from '../../../src/content/content-name.ts';
+import { nameKey } from '../../../src/content/content-name.ts';
 import { isInProject, topLevelOf } from '../../../src/projects/project-settings.ts';
+import { isNameKind } from '../../../src/space/kinds.ts';
 import { storageOf } from '../../../src/state/admission/quotas.ts';
-import type { DeletedName } from '../../../src/state/commands/names.ts';
 import { findAbove } from '../../../src/state/placement/project-limits.ts';
 import type { Command, CommandResult } from '../../../src/state/proposal.ts';
 import { type NeededSize, type Precision, refuseOverSpace } from '../../blobs/needed/needs.ts';
 import type { ProposalGate, Replica } from '../replica/replica.ts';
-import { throwIfRefused } from '../replica/state-access.ts';
+import type { NameRelease } from './name-release.ts';
 import type { NeedFeed } from './need-feed.ts';
 import { type Claim, claimsOf, keepsContent } from './storage-claims.ts';
 
 export interface StorageAdmissionDependencies {
-  readonly replica: Pick<Replica, 'state' | 'barrier' | 'propose'>;
+  readonly replica: Pick<Replica, 'state' | 'barrier'>;
+  readonly names: Pick<NameRelease, 'releaseBytes' | 'releaseHalf'>;
   readonly feed: Pick<NeedFeed, 'isReporting' | 'ready' | 'has' | 'hold'>;
   readonly blobs: { measure(project: string, precision: Precision): Promise<NeededSize> };
 }
@@ -122,13 +122,10 @@ export class StorageAdmission implements ProposalGate {
     for (;;) {
       const size = await blobs.measure(project, 'exact');
       const quota = this.#quotaInTheWay(claim, size);
-      if (quota === null && size.bytes <= size.share && !size.hasTooManyEntries) return null;
-      const deleted = quota === null ? this.#cachesThatGiveWay(claim, size.bytes - size.share) : [];
-      if (deleted.length === 0) {
-        release();
-        return this.#refusal(claim, quota, size, await blobs.measure(project, 'exact'));
-      }
-      throwIfRefused(await replica.propose(SYSTEM, [{ kind: 'changeNames', set: [], deleted, owner: null }]));
+      if (quota === null && isWithinShare(claim, size) && !size.hasTooManyEntries) return null;
+      if (await this.#makeRoom(claim, quota, size)) continue;
+      release();
+      return this.#refusal(claim, quota, size, await blobs.measure(project, 'exact'));
     }
   }
 
@@ -141,7 +138,7 @@ export class StorageAdmission implements ProposalGate {
     const size = await blobs.measure(project, use === 'names' ? 'all' : 'jobs');
     const unread = use === 'names' ? 0 : replica.state.names.bytes.of(topLevelOf(project));
     if (size.hasTooManyEntries || this.#quotaInTheWay(claim, size) !== null) return false;
-    if (size.bytes + unread <= size.share) return true;
+    if (isWithinShare(claim, { ...size, bytes: size.bytes + unread })) return true;
     return unread > 0 && (await blobs.measure(project, 'all')).bytes <= size.share;
   }
 
@@ -154,20 +151,17 @@ export class StorageAdmission implements ProposalGate {
     });
   }
 
-  /** The least recently used caches of the project that have these bytes together; none if they are not enough. */
-  #cachesThatGiveWay({ project, names, mayDeleteCaches }: Claim, bytes: number): readonly DeletedName[] {
-    if (!mayDeleteCaches || bytes <= 0) return [];
-    const caches = [...this.#dependencies.replica.state.names.in(CACHE_SPACE, project).values()];
-    // One that is being replaced goes first, because it is counted together with its replacement.
-    const order = (cache: (typeof caches)[number]): number => (names.has(nameKey(cache)) ? 0 : cache.usedAt);
-    let sum = 0;
-    const last = caches.sort((a, b) => order(a) - order(b)).findIndex((cache) => (sum += cache.bytes) >= bytes);
-    const leaving = caches.slice(0, Math.min(last + 1, LIMITS.namesAtOnce));
-    return leaving.map(({ space, name, digest }) => ({ space, project, name, digest }));
+  /** Deletes names that give way, if that can let the claim pass. @returns whether any was deleted */
+  async #makeRoom(claim: Claim, quota: Quota | null, size: NeededSize): Promise<boolean> {
+    const { names } = this.#dependencies;
+    if (!claim.mayReleaseNames || !isWithinShare(claim, size)) return false;
+    if (quota === null) return await names.releaseHalf(topLevelOf(claim.project));
+    // Deleting a name that the claim replaces would not help: the quota already counts it as gone.
+    return await names.releaseBytes(quota.project, quota.bytes - quota.value, (name) => claim.names.has(nameKey(name)));
   }
 
   /** @param wanted with the content of the claim @param now without it */
-  #refusal({ project }: Claim, quota: Quota | null, wanted: NeededSize, now: NeededSize): Refusal {
+  #refusal(claim: Claim, quota: Quota | null, wanted: NeededSize, now: NeededSize): Refusal {
     if (quota !== null) {
       const { project: name, value, bytes } = quota;
       const stored = storageOf(this.#dependencies.replica.state, name).files + inputsIn(now.inputs, name);
@@ -178,8 +172,8 @@ export class StorageAdmission implements ProposalGate {
         `${what}, and this needs ${bytes - stored} more (storage)`,
       );
     }
-    const name = topLevelOf(project);
-    if (wanted.bytes > wanted.share) return refuseOverSpace(name, now, wanted.bytes - now.bytes);
+    const name = topLevelOf(claim.project);
+    if (!isWithinShare(claim, wanted)) return refuseOverSpace(name, now, wanted.bytes - now.bytes);
     return refuse('storageFull', `the inputs and caches of the project ${name} would have too many files or folders`);
   }
 }
@@ -189,6 +183,11 @@ interface Quota {
   readonly project: string;
   readonly value: number;
   readonly bytes: number;
+}
+
+/** Names that give way do not count towards the share, so a project that has used it up can still set them. */
+function isWithinShare({ needs }: Claim, { bytes, share }: NeededSize): boolean {
+  return bytes <= share || needs.every(({ use }) => isNameKind(use));
 }
 
 function inputsIn(inputs: NeededSize['inputs'], project: string): number {

@@ -1,11 +1,14 @@
 import type { Principal } from '../../../src/access/auth.ts';
 import { type ContentName, nameKey, permitNames } from '../../../src/content/content-name.ts';
+import type { Job } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
+import type { Pipeline } from '../../../src/pipelines/pipeline.ts';
 import { topLevelOf } from '../../../src/projects/project-settings.ts';
+import { kindOfName } from '../../../src/space/kinds.ts';
 import { type Caller, identify, mayIn } from '../../../src/state/access/permissions.ts';
 import { limitJob } from '../../../src/state/admission/limited-jobs.ts';
-import type { ChangeNamesCommand } from '../../../src/state/commands/names.ts';
+import type { ChangeNamesCommand, NewName } from '../../../src/state/commands/names.ts';
 import {
   type CreateTestRunCommand,
   resultsNamedBy,
@@ -25,9 +28,20 @@ export function needsOfSpec({ inputs, project = DEFAULT_NAME }: JobSpec): readon
   return digest === undefined ? NONE : [{ project, use: 'inputs', content: 'tree', digest }];
 }
 
-export function needsOfName(name: Pick<ContentName, 'project' | 'digest' | 'content' | 'parts'>): readonly Need[] {
+/** The outputs of the last attempt. */
+export function needsOfOutputs({ past, plan: { project } }: Job): readonly Need[] {
+  const digest = past.at(-1)?.outputs?.rootDigest;
+  return digest === undefined ? NONE : [{ project, use: 'outputs', content: 'tree', digest }];
+}
+
+/** They are equal to the needs of the jobs that get these sources, and so count once. */
+export function needsOfSources({ project, sources = [] }: Pick<Pipeline, 'project' | 'sources'>): readonly Need[] {
+  return sources.map((digest) => ({ project, use: 'inputs', content: 'tree', digest }));
+}
+
+export function needsOfName(name: NewName & Pick<ContentName, 'replaced'>): readonly Need[] {
   const { project, digest, content, parts } = name;
-  const whole: Need = { project, use: 'names', content, digest };
+  const whole: Need = { project, use: kindOfName(name) ?? 'names', content, digest };
   return [whole, ...parts.map((part): Need => ({ ...whole, content: 'blob', digest: part }))];
 }
 
@@ -57,13 +71,15 @@ export interface Claim {
   readonly names: ReadonlySet<string>;
   /** By how much the size of the project's names changes in the state. */
   readonly namedBytes: number;
-  readonly mayDeleteCaches: boolean;
+  /** Whether other names of the project may give way for it. */
+  readonly mayReleaseNames: boolean;
 }
 
 type NameChange = Pick<ChangeNamesCommand, 'set' | 'deleted'>;
 
 export function keepsContent(command: Command): boolean {
   if (recordsTestRun(command)) return (command.progress?.results ?? null) !== null;
+  if (command.kind === 'createPipeline') return command.sources !== undefined;
   return command.kind === 'changeNames' ? command.set.length > 0 : specOf(command)?.inputs?.rootDigest !== undefined;
 }
 
@@ -76,7 +92,7 @@ export function claimsOf(state: ClusterState, principal: Principal, command: Com
   const caller = identify(state, principal, state.cluster?.clock ?? 0);
   if ('code' in caller) return [];
   const change = namesChangedBy(state, command);
-  const claims = change === null ? ofInputs(caller, specOf(command)) : ofNames(state, caller, change);
+  const claims = change === null ? ofInputs(caller, inputsOf(caller, command)) : ofNames(state, caller, change);
   const exempt = exemptProjects(state);
   return claims.filter(({ project }) => !isExempt(topLevelOf(project), exempt));
 }
@@ -99,22 +115,19 @@ function specOf(command: Command): JobSpec | undefined {
   return command.kind === 'setSchedule' ? command.change.spec : undefined;
 }
 
-function ofInputs(caller: Caller, spec: JobSpec | undefined): readonly Claim[] {
+function inputsOf(caller: Caller, command: Command): readonly Need[] {
+  if (command.kind === 'createPipeline') return needsOfSources({ ...command, project: command.spec.project });
+  const spec = specOf(command);
   // The children of a job may get their project only here.
   const limited = spec === undefined || caller.kind !== 'job' ? { spec } : limitJob(caller, spec);
-  if ('code' in limited || limited.spec === undefined) return [];
-  return needsOfSpec(limited.spec)
-    .filter(({ project }) => mayIn(caller, 'jobs:write', project))
-    .map((need) => {
-      return {
-        project: need.project,
-        use: 'inputs',
-        needs: [need],
-        names: new Set(),
-        namedBytes: 0,
-        mayDeleteCaches: true,
-      };
-    });
+  return 'code' in limited || limited.spec === undefined ? NONE : needsOfSpec(limited.spec);
+}
+
+/** @param needs of one project */
+function ofInputs(caller: Caller, needs: readonly Need[]): readonly Claim[] {
+  const project = needs[0]?.project;
+  if (project === undefined || !mayIn(caller, 'jobs:write', project)) return [];
+  return [{ project, use: 'inputs', needs, names: new Set(), namedBytes: 0, mayReleaseNames: true }];
 }
 
 function ofNames({ names }: ClusterState, caller: Caller, { set, deleted }: NameChange): readonly Claim[] {
@@ -132,7 +145,7 @@ function ofNames({ names }: ClusterState, caller: Caller, { set, deleted }: Name
         added,
         removed.filter((name) => name.project === project),
       ),
-      mayDeleteCaches: mayIn(caller, 'jobs:write', project),
+      mayReleaseNames: mayIn(caller, 'jobs:write', project),
     }),
   );
 }

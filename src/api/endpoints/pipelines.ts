@@ -49,6 +49,13 @@ export const createPipeline = endpoint({
       name: shortText.min(1).optional(),
       title: shortText.min(1).optional().describe('Shown beside its number. Needs level 4.'),
       record: readBy(parseName).describe('The digest of the blob with its plan, as `sha256:…`.'),
+      sources: z
+        .array(readBy(parseName))
+        .max(LIMITS.namesAtOnce)
+        .optional()
+        .describe(
+          'The root digests of the trees that its jobs get. They are not evicted while it runs. Needs level 5.',
+        ),
       ...subject,
       origin: shortText.optional().describe('Equal for the pipelines of one ref from one working copy.'),
       job: jobReference
@@ -69,7 +76,7 @@ export const createPipeline = endpoint({
     201: { description: 'The new pipeline, stored by a quorum.', schema: pipelineView },
     200: { description: 'The pipeline that was created earlier with this idempotency key.', schema: pipelineView },
   },
-  command({ body: { secrets = {}, title, ...body } }, { newId, idempotencyOf, seal }) {
+  command({ body: { secrets = {}, title, sources, ...body } }, { newId, idempotencyOf, seal }) {
     const { project, record, name = null, commit = null, ref = null, source = null, origin = null } = body;
     const spec = { project, name, record, commit, ref, source, origin, job: body.job ?? null };
     return {
@@ -77,6 +84,7 @@ export const createPipeline = endpoint({
       id: newId() as GroupId,
       spec,
       ...(title !== undefined && { title }),
+      ...(sources !== undefined && { sources }),
       secrets: Object.entries(secrets).map(([own, value]) => ({
         name: own,
         sealed: seal({ project, name: own }, value),

@@ -20,6 +20,7 @@ import {
 } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
+import { nameKey, PIPELINE_SPACE } from '../../content/content-name.ts';
 import { closeGroup, createGroup } from '../../jobs/group.ts';
 import {
   expiryOfPipeline,
@@ -47,6 +48,7 @@ import {
   roomForPipeline,
 } from '../jobs/pipelines.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type AuditedCommand, type CommandOf, defineLogCommand } from './definition.ts';
 import { permitOwnGroup } from './groups.ts';
@@ -75,9 +77,13 @@ export const createPipeline = defineLogCommand({
     secrets: listOf(LIMITS.jobSecrets, shape({ name: isOwnSecret, sealed: isSealed })),
     idempotency: orNull(isIdempotency),
     title: optional(isName),
+    sources: optional(listOf(LIMITS.namesAtOnce, isName)),
   },
   feature: 'pipelines',
-  featuresOfFields: ({ title }) => [title !== undefined && 'pipelineNumbers'],
+  featuresOfFields: ({ title, sources }) => [
+    title !== undefined && 'pipelineNumbers',
+    sources !== undefined && 'pipelineSources',
+  ],
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: (_, { spec }) => [spec.project],
@@ -85,7 +91,7 @@ export const createPipeline = defineLogCommand({
   audit: ({ id }) => ({ action: 'createPipeline', kind: 'pipeline', objects: [id], effect: 'createOnly' }),
   apply(changes, command, caller) {
     const { state, now } = changes;
-    const { id, spec, secrets, idempotency, title } = command;
+    const { id, spec, secrets, idempotency, title, sources } = command;
     const { project, name, record, origin, commit, ref, source } = spec;
     const owner = ownerFor(state, caller);
     if ('code' in owner) return owner;
@@ -111,8 +117,23 @@ export const createPipeline = defineLogCommand({
     const group = createGroup(id, { name, project, labels, maxRunning: null, onFailure: 'continue' }, caller.id, now);
     const rights = limitedRightsOf(changes.state, caller, project);
     changes.putGroup({ ...group, ...(rights && { rights }), pipeline: true });
-    const described = { id, project, name, record, origin, commit, ref, source, ...starter, ...(title && { title }) };
+    const described = {
+      id,
+      project,
+      name,
+      record,
+      origin,
+      commit,
+      ref,
+      source,
+      ...starter,
+      ...(title && { title }),
+      ...(sources && { sources }),
+    };
     const created = { createdBy: caller.id, owner, createdAt: now.at, ...assignNumber(changes, project) };
+    // The name has protected the plan since its upload. From now on the pipeline does.
+    const plan = nameKey({ space: PIPELINE_SPACE, project, name: record });
+    if (clusterHas(state, 'pipelineSources') && state.names.has(plan)) changes.put(state.names, plan, null);
     changes.putPipeline({ ...described, ...created, ...NOT_STARTED, secrets: secrets.map((secret) => secret.name) });
     return { ok: true, group: id };
   },

@@ -38,7 +38,7 @@ export const CONTENT_MISTAKES: readonly Mistake[] = [
   mistake(
     'an eviction of a blob that has become needed meanwhile',
     'node/blobs/local/eviction.ts',
-    ' || needed.has(name, size)',
-    '',
+    ' || needed.has(name, size) ||',
+    ' ||',
   ),
 ];

@@ -1,11 +1,13 @@
 import type { BatchOptions, HeldBlob, OpenBlob, Stored } from '../../../node/blobs/api/blob-store.ts';
 import { type ByteRange, clampRange, concat } from '../../../node/blobs/bytes/blob-bytes.ts';
 import type { BlobIndex, UsedBlob } from '../../../node/blobs/local/blob-index.ts';
-import { Eviction, type EvictionDependencies, Pins } from '../../../node/blobs/local/eviction.ts';
+import { Eviction, type EvictionDependencies } from '../../../node/blobs/local/eviction.ts';
 import type { LocalStore } from '../../../node/blobs/local/local-store.ts';
+import { Pins } from '../../../node/blobs/local/pins.ts';
 import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
+import { byName, pageOfUses } from '../../support/page-of-uses.ts';
 import type { NodeProcess } from '../node-process.ts';
 import { delayOf, labelOf, type World } from './world.ts';
 
@@ -35,7 +37,7 @@ type Changing = 'put' | 'putMany' | 'pin' | 'remove' | 'reclaim';
 export class SimStore implements Pick<LocalStore, Reading | Changing> {
   readonly index: Pick<
     BlobIndex,
-    'storeId' | 'blobs' | 'bytes' | 'rows' | 'listAfter' | 'leastUsed' | 'projectOf' | 'note' | 'setNote'
+    'storeId' | 'blobs' | 'bytes' | 'rows' | 'listAfter' | 'leastUsed' | 'accountOf' | 'note' | 'setNote'
   >;
   readonly space: { readonly isFull: boolean; readonly isNearlyFull: boolean };
   readonly #parts: SimStoreDependencies;
@@ -66,26 +68,32 @@ export class SimStore implements Pick<LocalStore, Reading | Changing> {
         return disk.blobs.values().reduce((sum, { size }) => sum + size, 0);
       },
       rows: (names) => this.#io(() => names.map(({ hash }) => disk.blobs.get(hash) ?? null)),
-      listAfter: (after, limit) => this.#list(limit, byName, (blob) => blob.name.hash > (after?.hash ?? '')),
-      leastUsed: (limit, after, times) => {
-        const { from = 0, to = Number.POSITIVE_INFINITY } = times ?? {};
-        const isNext = (blob: UsedBlob): boolean => (after === null ? blob.lastUse >= from : byUse(blob, after) > 0);
-        return this.#list(limit, byUse, (blob) => isNext(blob) && blob.lastUse <= to);
-      },
+      listAfter: (after, limit) => this.#list(limit, (blob) => blob.name.hash > (after?.hash ?? '')),
+      leastUsed: (query) => this.#io(() => pageOfUses(disk.blobs.values(), query)),
       note: async (name) => disk.notes.get(name) ?? null,
       setNote: (name, text) => this.#io(() => void disk.notes.set(name, text)),
-      projectOf: async () => undefined,
+      accountOf: async () => undefined,
     };
-    const needed = { mark: async () => true, has: isNeeded, forgetStale: () => false };
+    const needed = { mark: async () => true, has: isNeeded, forgetStale: () => false, parts: () => [] };
     this.#eviction = new Eviction(
-      { index: this.index, needed, quotas: () => new Map(), mayEvict, remove: (name) => this.#remove(name), now },
+      {
+        index: this.index,
+        needed,
+        recent: { has: () => false },
+        capacityBytes: () => this.index.bytes,
+        releaseNames: async () => false,
+        quotas: () => new Map(),
+        mayEvict,
+        remove: (name) => this.#remove(name),
+        now,
+      },
       world.profile.limits,
     );
   }
 
   /** @returns the bytes that were freed */
   async evict(bytes: number): Promise<number> {
-    const freed = await this.#eviction.free({ bytes, least: bytes, room: 0, project: null });
+    const freed = await this.#eviction.free({ bytes, least: bytes });
     this.#parts.world.tally.add('bytes evicted', freed);
     return freed;
   }
@@ -100,7 +108,7 @@ export class SimStore implements Pick<LocalStore, Reading | Changing> {
       const existed = disk.blobs.has(name.hash);
       if (!existed) {
         world.trace.note(`${disk.id} stores ${labelOf(name)}`);
-        disk.blobs.set(name.hash, { name, bytes, size, lastUse: 0, inline: true, project: null });
+        disk.blobs.set(name.hash, { name, bytes, size, lastUse: 0, inline: true, account: null });
       }
       this.#use(name, keepUntil);
       return { size, existed };
@@ -181,8 +189,8 @@ export class SimStore implements Pick<LocalStore, Reading | Changing> {
     return blob.bytes;
   }
 
-  #list(limit: number, order: typeof byUse, isListed: (blob: UsedBlob) => boolean): Promise<readonly UsedBlob[]> {
-    return this.#io(() => [...this.#blobs.values()].filter(isListed).toSorted(order).slice(0, limit));
+  #list(limit: number, isListed: (blob: UsedBlob) => boolean): Promise<readonly UsedBlob[]> {
+    return this.#io(() => [...this.#blobs.values()].filter(isListed).toSorted(byName).slice(0, limit));
   }
 
   #io<Result>(operate: () => Result): Promise<Result> {
@@ -194,14 +202,4 @@ export class SimStore implements Pick<LocalStore, Reading | Changing> {
       later(() => resolve(result));
     });
   }
-}
-
-type Listed = Pick<UsedBlob, 'name' | 'lastUse'>;
-
-function byName({ name: left }: Listed, { name: right }: Listed): number {
-  return Number(left.hash > right.hash) - Number(left.hash < right.hash);
-}
-
-function byUse(left: Listed, right: Listed): number {
-  return left.lastUse - right.lastUse || byName(left, right);
 }

@@ -3,7 +3,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { type Digest, formatName, parseName } from '../../../../src/content/cas/digest.ts';
 import type { EventBlob } from '../../../../src/invocations/invocation.ts';
 import type { BlobHost } from '../../../blobs/blob-host.ts';
-import { reportsAccount } from '../../../blobs/local/kept-shares.ts';
+import { logsAccount } from '../../../blobs/local/accounts.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import { GRPC_LIMITS } from '../../grpc/limits.ts';
 import { type CasStore, digestOfBytes } from '../remote-execution/cas/cas-store.ts';
@@ -50,7 +50,7 @@ export class EventBlobs {
     await this.#dependencies.host.put(digest, singleChunk(whole), {
       size: whole.length,
       keepUntil,
-      project: reportsAccount(project),
+      project: logsAccount(project),
     });
     return [...before, { blob: formatName(digest), bytes: whole.length }];
   }

@@ -17,7 +17,10 @@ import { HttpError } from '../requests/problem.ts';
 import { type Answer, handle, type Headers, json, type Route, type RouteInput } from '../requests/route.ts';
 
 /** What the routes need of the blobs. */
-export type ServedBlobs = Pick<BlobStore, 'put' | 'putAll' | 'putPart' | 'open' | 'stat' | 'missing' | 'exportAll'>;
+export type ServedBlobs = Pick<
+  BlobStore,
+  'put' | 'putAll' | 'putPart' | 'open' | 'stat' | 'missing' | 'exportAll' | 'keepAsLog'
+>;
 
 export type Precondition = 'holds' | 'notModified' | 'failed';
 

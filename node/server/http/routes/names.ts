@@ -5,6 +5,7 @@ import { allowsIn, type Scope } from '../../../../src/access/grants.ts';
 import { deleteName, findName as findNameEndpoint, setName } from '../../../../src/api/endpoints/names.ts';
 import { toContentNameView } from '../../../../src/api/views/content-name-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { type Digest, formatName, parseName, type WantedBlob } from '../../../../src/content/cas/digest.ts';
 import { TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
 import {
@@ -14,6 +15,7 @@ import {
   nameKey,
   type NameReference,
   permitNames,
+  PIPELINE_SPACE,
 } from '../../../../src/content/content-name.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import { readDirectory } from '../../../blobs/trees/read-directory.ts';
@@ -27,7 +29,7 @@ type ReadBlobs = Pick<ServedBlobs, 'open' | 'missing' | 'stat'>;
 
 export interface NameDependencies {
   readonly core: Pick<Core, 'state'>;
-  readonly blobs: ReadBlobs;
+  readonly blobs: ReadBlobs & Pick<ServedBlobs, 'keepAsLog'>;
   readonly logger: HttpLogger;
 }
 
@@ -54,6 +56,9 @@ export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly 
       // Reading a large tree takes a while.
       expectPermission(identity, 'blobs:write', named);
       const bytes = await expectContent(blobs, named);
+      // A pipeline is shown with its plans, so they outlast names that give way.
+      if (named.space === PIPELINE_SPACE && named.content === 'blob')
+        await blobs.keepAsLog(parseName(named.digest), named.project, Date.now() + LIMITS.pipelineTtlMs);
       const set = [{ ...named, bytes, ttlMs: ttl ?? null }];
       return await core.state.propose(
         identity,

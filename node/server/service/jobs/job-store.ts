@@ -3,7 +3,7 @@ import type { Sees } from '../../../../src/access/grants.ts';
 import type { JobFilter } from '../../../../src/api/endpoints/jobs.ts';
 import { endsId } from '../../../../src/base/object-names.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { JobId } from '../../../../src/base/ids.ts';
+import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import { isFinalState, isUnmet, type Job } from '../../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -43,6 +43,16 @@ export class JobStore {
     const job = await this.find(id);
     if (job === null) throw new Rejection('notFound', `no job has the id ${id}`);
     return job;
+  }
+
+  /** Without the children of jobs, of which there may be many more. */
+  async allOfGroup(id: GroupId): Promise<readonly Job[]> {
+    return await this.#replica.applier.read(async (store) => {
+      const found: Job[] = [];
+      for await (const job of store.jobsAmong({ by: 'group', value: id }, null))
+        if (job.plan.parent === null) found.push(job);
+      return found;
+    });
   }
 
   /** The blob with the archived log of an attempt; null while there is none. */

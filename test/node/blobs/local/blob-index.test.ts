@@ -40,9 +40,11 @@ test('lists blobs by last use and by name, from any position', async () => {
   const index = await open(await tempFolder());
   for (const [at, name] of names.entries())
     await index.set(name, { size: at, lastUse: 10 ** (6 - at), inline: false }, null);
-  expect((await index.leastUsed(2, null)).map(({ name }) => name)).toEqual([names[5], names[4]]);
-  const last = (await index.leastUsed(2, null)).at(-1)!;
-  expect((await index.leastUsed(10, last)).map(({ lastUse }) => lastUse)).toEqual([1000, 10_000, 100_000, 1_000_000]);
+  const first = await index.leastUsed({ limit: 2, after: null });
+  expect(first.blobs.map(({ name }) => name)).toEqual([names[5], names[4]]);
+  const rest = await index.leastUsed({ limit: 10, after: first.last, where: ({ lastUse }) => lastUse !== 10_000 });
+  expect(rest.blobs.map(({ lastUse }) => lastUse)).toEqual([1000, 100_000, 1_000_000]);
+  expect(rest.last).toBeNull();
   const sorted = names.toSorted((x, y) => (x.hash < y.hash ? -1 : 1));
   expect((await index.listAfter(null, 10)).map(({ name }) => name)).toEqual(sorted);
   expect((await index.listAfter(sorted[1]!, 2)).map(({ name }) => name)).toEqual([sorted[2], sorted[3]]);
@@ -54,7 +56,17 @@ test('removes a blob together with its entry in the order of use', async () => {
   await index.set(a, { size: 10, lastUse: 1000, inline: false }, null);
   await index.remove(a, { size: 10, lastUse: 1000, inline: false });
   expect([index.blobs, index.bytes, await index.row(a)]).toEqual([0, 0, null]);
-  expect(await index.leastUsed(10, null)).toEqual([]);
+  expect((await index.leastUsed({ limit: 10, after: null })).blobs).toEqual([]);
+});
+
+test('charges a blob that is used after its time to the build cache of its project', async () => {
+  const index = await open(await tempFolder());
+  const kept = { size: 10, lastUse: Date.UTC(2100, 0, 1), inline: false };
+  await index.set(a, kept, null, 'team');
+  expect(await index.accountOf(a, kept)).toBe('team');
+  const used = { ...kept, lastUse: 1000 };
+  await index.set(a, used, kept);
+  expect(await index.accountOf(a, used)).toBe('~team');
 });
 
 test('repairs an index that cannot be opened, under a new store id', async () => {

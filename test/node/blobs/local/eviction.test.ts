@@ -1,288 +1,223 @@
 import fc from 'fast-check';
-import { describe, expect, it, test } from 'vitest';
-import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import type { Shortage } from '../../../../node/blobs/bytes/space.ts';
-import type { BlobIndex, UsedBlob } from '../../../../node/blobs/local/blob-index.ts';
-import { Eviction, Pins } from '../../../../node/blobs/local/eviction.ts';
-import { reportsAccount } from '../../../../node/blobs/local/kept-shares.ts';
-import { NO_PROJECT } from '../../../../src/base/shares.ts';
+import { describe, expect, it, vi } from 'vitest';
+import { BLOB_LIMITS, type BlobLimits } from '../../../../node/blobs/bytes/limits.ts';
+import { buildCacheAccount, logsAccount } from '../../../../node/blobs/local/accounts.ts';
+import type { UsedBlob, UseQuery } from '../../../../node/blobs/local/blob-index.ts';
+import { Eviction, type EvictionDependencies } from '../../../../node/blobs/local/eviction.ts';
+import { RecentBlobs } from '../../../../node/blobs/local/recent-blobs.ts';
+import type { NeededPart } from '../../../../node/blobs/needed/needs.ts';
 import { type BlobName, blobName } from '../../../../src/content/cas/digest.ts';
-import { digestOf } from '../../../support/digest-of.ts';
+import { pageOfUses } from '../../../support/page-of-uses.ts';
 
-interface Planned {
-  readonly size: number;
-  /** Whether it must be kept until a later time. */
-  readonly kept: boolean;
-  readonly needed: 'no' | 'yes' | 'notAnyMore' | 'soon';
-  readonly elsewhere: boolean;
-  /** Whether it cannot be removed at the moment of the eviction. */
-  readonly busy: boolean;
-}
+const HOUR_MS = 60 * 60_000;
+const NOW = 100 * HOUR_MS;
+const SIZE = 10;
 
-const NOW = 1000 + BLOB_LIMITS.freshMs;
+/** The account and the last use of each sort of blob. */
+const SORTS: Record<string, (project: string) => readonly [string | null, number]> = {
+  output: (project) => [project, NOW + HOUR_MS],
+  log: (project) => [logsAccount(project), NOW + HOUR_MS],
+  expired: (project) => [project, NOW - HOUR_MS],
+  cached: (project) => [buildCacheAccount(project), NOW - 2 * HOUR_MS],
+  upload: (project) => [buildCacheAccount(project), NOW - 1000],
+  unknown: () => [null, NOW - 2 * HOUR_MS],
+};
 
-function shortage(bytes: number, some: Partial<Shortage> = {}): Shortage {
-  return { bytes, least: bytes, room: 0, project: null, ...some };
-}
+const numberOf = ({ hash }: BlobName): number => Number(hash);
 
-/** @param blobs by their last use */
-function indexOf(blobs: () => readonly UsedBlob[]): Pick<BlobIndex, 'leastUsed' | 'bytes'> {
-  return {
-    get bytes() {
-      return blobs().reduce((sum, { size }) => sum + size, 0);
-    },
-    leastUsed: async (limit, after, times) =>
-      blobs()
-        .filter(
-          ({ lastUse }) => lastUse > (after?.lastUse ?? (times?.from ?? 0) - 1) && lastUse <= (times?.to ?? Infinity),
-        )
-        .slice(0, limit),
+/** @param labels a blob of 10 bytes for each `SORT:PROJECT`; of equal ones, the earlier is the older */
+function storeOf(labels: string, some: Partial<EvictionDependencies> = {}, limits: Partial<BlobLimits> = {}) {
+  const blobs = new Map<number, UsedBlob>();
+  const added: string[] = [];
+  const add = (label: string): void => {
+    const [sort = '', project = 'a'] = label.split(':');
+    const [account, time] = SORTS[sort]!(project);
+    const at = added.push(label) - 1;
+    const name = blobName('sha256', String(at).padStart(64, '0'));
+    blobs.set(at, { name, account, size: SIZE, lastUse: time + at, inline: false });
   };
+  for (const label of labels.split(' ')) add(label);
+  const state = { now: NOW, needed: new Set<number>(), parts: [] as NeededPart[], surveys: 0 };
+  const recent = new RecentBlobs(() => state.now, BLOB_LIMITS);
+  const index = {
+    get blobs() {
+      return blobs.size;
+    },
+    get bytes() {
+      return blobs.size * SIZE;
+    },
+    leastUsed: vi.fn(async (query: UseQuery) => pageOfUses(blobs.values(), query)),
+  };
+  const needed = {
+    mark: async () => true,
+    has: (name: BlobName) => state.needed.has(numberOf(name)),
+    forgetStale: () => (state.surveys += 1) > 0,
+    parts: () => state.parts,
+  };
+  const capacityBytes = added.length * SIZE;
+  const eviction = new Eviction(
+    {
+      index,
+      needed,
+      recent,
+      capacityBytes: () => capacityBytes,
+      now: () => state.now,
+      quotas: () => new Map(),
+      mayEvict: async (names) => names.map(() => true),
+      remove: async (name) => blobs.delete(numberOf(name)),
+      releaseNames: async () => false,
+      ...some,
+    },
+    { ...BLOB_LIMITS, evictionBatch: 3, surveyBatch: 4, ...limits },
+  );
+  const gone = (): number[] => [...added.keys()].filter((at) => !blobs.has(at));
+  /** @returns the positions of all blobs that are gone */
+  const free = async (count: number): Promise<number[]> => {
+    await eviction.free({ bytes: count * SIZE, least: count * SIZE });
+    return gone();
+  };
+  return { blobs, state, index, recent, eviction, add, gone, free };
 }
 
-const planned: fc.Arbitrary<Planned> = fc.record({
-  size: fc.integer({ min: 0, max: 20 }),
-  kept: fc.boolean(),
-  needed: fc.constantFrom('no', 'yes', 'notAnyMore', 'soon'),
-  elsewhere: fc.boolean(),
-  busy: fc.boolean(),
+it.each([
+  ['expired outputs before older parts of the build cache', 'cached cached expired output', 1, [2]],
+  ['the oldest of the project with most', 'output:b output:b output output output output', 2, [2, 3]],
+  ['artifacts before a smaller build cache', 'cached:b cached:b output output output output', 2, [2, 3]],
+  ['the build cache before fewer artifacts and logs', 'log output cached cached cached', 2, [2, 3]],
+  ['what version 0.4 has stored without a project', 'unknown unknown unknown output', 2, [0, 1]],
+  ['everything else before new uploads', 'upload upload output:b log:b cached:b', 3, [2, 3, 4]],
+  ['new uploads beyond half of the store', 'upload upload upload upload upload output:b', 2, [0, 1]],
+])('evicts %s', async (_, labels, count, expected) => {
+  expect(await storeOf(labels).free(count)).toEqual(expected);
 });
 
-test('frees the required space if possible, oldest blobs first, and never evicts what must stay', async () => {
+it('spares an output that was just stored, although its time ends first', async () => {
+  const { blobs, recent, state, free } = storeOf('output output output');
+  recent.add(blobs.get(0)!.name);
+  expect(await free(1)).toEqual([1]);
+  state.now += BLOB_LIMITS.recentMs;
+  expect(await free(1)).toEqual([0, 1]);
+});
+
+it('frees the required space if possible, and never evicts what must stay', async () => {
+  const planned = fc.record({
+    label: fc.tuple(fc.constantFrom(...Object.keys(SORTS)), fc.constantFrom('a', 'b')).map((parts) => parts.join(':')),
+    fate: fc.constantFrom('free', 'free', 'needed', 'neededSoon', 'onlyCopy', 'busy'),
+  });
+  const plans = fc.array(planned, { minLength: 1, maxLength: 30 });
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(planned, { maxLength: 30 }),
-      fc.integer({ min: 1, max: 200 }),
-      fc.integer({ min: 1, max: 7 }),
-      async (plan, bytes, evictionBatch) => {
-        const all: UsedBlob[] = plan.map(({ size, kept }, number) => ({
-          name: blobName('sha256', number.toString(16).padStart(64, '0')),
-          size,
-          lastUse: kept ? NOW + 1 + number : number,
-          inline: false,
-          project: null,
-        }));
-        const blobs = all.toSorted((a, b) => a.lastUse - b.lastUse);
-        const at = (name: BlobName): number => Number.parseInt(name.hash, 16);
-        const gone: number[] = [];
-        const index = indexOf(() => blobs.filter(({ name }) => !gone.includes(at(name))));
-        let state: 'asked' | 'choosing' = 'choosing';
-        let marks: readonly Planned['needed'][] = ['yes', 'notAnyMore'];
-        const needed = {
-          // A new job arrives while the other members are queried.
-          mark: async () => {
-            if (state === 'asked') marks = [...marks, 'soon'];
-            return true;
-          },
-          has: (name: BlobName) => marks.includes(plan[at(name)]!.needed),
-          forgetStale: () => {
-            const isStale = marks.includes('notAnyMore');
-            marks = marks.filter((mark) => mark !== 'notAnyMore');
-            return isStale;
-          },
-        };
-        const eviction = new Eviction(
-          {
-            index,
-            needed,
-            quotas: () => new Map(),
-            now: () => NOW,
-            mayEvict: async (names) => {
-              state = 'asked';
-              return names.map((name) => plan[at(name)]!.elsewhere);
-            },
-            remove: async (name) => {
-              if (plan[at(name)]!.busy) return false;
-              gone.push(at(name));
-              return true;
-            },
-          },
-          { ...BLOB_LIMITS, evictionBatch },
-        );
-        const freed = await eviction.free(shortage(bytes, { room: -Infinity }));
-        const evictable = (when: 'now' | 'last', ...kinds: readonly Planned['needed'][]): number[] =>
-          plan.flatMap((one, number) => {
-            const matches = one.kept === (when === 'last') && kinds.includes(one.needed);
-            return matches && one.elsewhere && !one.busy ? [number] : [];
-          });
-        // Blobs that are no longer needed are evicted when the unneeded ones were not enough, and before any that must
-        // be kept.
-        const mayEvict = [
-          ...evictable('now', 'no'),
-          ...evictable('now', 'notAnyMore'),
-          ...evictable('last', 'no', 'notAnyMore'),
-        ];
-        const sizeOf = (which: readonly number[]): number => which.reduce((sum, one) => sum + plan[one]!.size, 0);
-        // The evicted blobs are the shortest sufficient prefix of those that may be evicted.
-        expect(gone).toEqual(mayEvict.slice(0, gone.length));
-        expect(freed).toBe(sizeOf(gone));
-        expect(freed).toBeGreaterThanOrEqual(Math.min(bytes, sizeOf(mayEvict)));
-        if (gone.length > 0) expect(sizeOf(gone.slice(0, -1))).toBeLessThan(bytes);
-        expect(eviction.evicted).toBe(gone.length);
-      },
-    ),
+    fc.asyncProperty(plans, fc.integer({ min: 1, max: 20 }), fc.nat(30), async (plan, count, quickSurveyBlobs) => {
+      const having = (fate: string): number[] => [...plan.keys()].filter((at) => plan[at]!.fate === fate);
+      const mayEvict = async (names: readonly BlobName[]) => {
+        // A new job arrives while the other members are asked.
+        for (const at of having('neededSoon')) store.state.needed.add(at);
+        return names.map((name) => plan[numberOf(name)]!.fate !== 'onlyCopy');
+      };
+      const remove = async (name: BlobName) =>
+        plan[numberOf(name)]!.fate !== 'busy' && store.blobs.delete(numberOf(name));
+      const store = storeOf(plan.map(({ label }) => label).join(' '), { mayEvict, remove }, { quickSurveyBlobs });
+      store.state.needed = new Set(having('needed'));
+      const gone = await store.free(count);
+      expect(having('free')).toEqual(expect.arrayContaining(gone));
+      expect(gone).toHaveLength(Math.min(count, having('free').length));
+      expect(store.eviction.evicted).toBe(gone.length);
+    }),
   );
 });
 
-test('waits before the next attempt when nothing could be evicted', async () => {
-  let now = NOW;
-  /** The idle blobs, the kept ones, and the fresh ones twice. */
-  const SCANS = 4;
-  let classified = 0;
-  const eviction = new Eviction(
-    {
-      index: { bytes: 0, leastUsed: async () => (classified++, []) },
-      needed: { mark: async () => true, has: () => false, forgetStale: () => false },
-      now: () => now,
-      quotas: () => new Map(),
-      mayEvict: async () => [],
-      remove: async () => true,
-    },
-    BLOB_LIMITS,
-  );
-  expect([await eviction.free(shortage(1)), await eviction.free(shortage(1))]).toEqual([0, 0]);
-  expect(classified).toBe(SCANS);
-  now += BLOB_LIMITS.evictionPauseMs;
-  await eviction.free(shortage(1));
-  expect(classified).toBe(2 * SCANS);
+it('waits before the next attempt when nothing could be evicted', async () => {
+  const { state, free } = storeOf('output');
+  state.needed.add(0);
+  expect(await free(1)).toEqual([]);
+  state.needed.clear();
+  expect(await free(1)).toEqual([]);
+  state.now += BLOB_LIMITS.evictionPauseMs;
+  expect(await free(1)).toEqual([0]);
 });
 
-test('evicts nothing while the needed blobs are unknown', async () => {
-  const eviction = new Eviction(
-    {
-      index: { bytes: 0, leastUsed: async () => expect.unreachable() },
-      needed: { mark: async () => false, has: () => false, forgetStale: () => false },
-      now: () => NOW,
-      quotas: () => new Map(),
-      mayEvict: async () => expect.unreachable(),
-      remove: async () => expect.unreachable(),
-    },
-    BLOB_LIMITS,
-  );
-  expect(await eviction.free(shortage(1))).toBe(0);
+it('evicts nothing while the needed blobs are unknown', async () => {
+  const needed = { mark: async () => false, has: () => false, forgetStale: () => false, parts: () => [] };
+  const { eviction, free } = storeOf('expired cached', { needed });
+  expect(await free(1)).toEqual([]);
+  expect(await eviction.usage()).toBeNull();
 });
 
-describe('blobs that projects keep until some time', () => {
-  /** @param projects one for each blob of 10 bytes, by the end of their time @returns those that stay */
-  async function after(projects: string, wanted: Shortage, quotas: Record<string, number> = {}): Promise<string> {
-    let blobs = projects.split(' ').map((project, at): UsedBlob => {
-      const name = blobName('sha256', String(at).padStart(64, '0'));
-      const since = project.startsWith('upload') ? NOW - 100 : NOW + 1;
-      return { name, project, size: 10, lastUse: since + at, inline: false };
+describe('names', () => {
+  /** The first four blobs have a name each. */
+  function withSources(labels: string, releases: boolean) {
+    const releaseNames = vi.fn(async () => {
+      if (releases) name([...store.state.needed].slice(1));
+      return releases;
     });
-    const eviction = new Eviction(
-      {
-        index: indexOf(() => blobs),
-        needed: { mark: async () => true, has: () => false, forgetStale: () => false },
-        quotas: () => new Map(Object.entries(quotas)),
-        now: () => NOW,
-        mayEvict: async (names) => names.map(() => true),
-        remove: async (gone) => Boolean((blobs = blobs.filter(({ name }) => name !== gone))),
-      },
-      { ...BLOB_LIMITS, evictionBatch: 3 },
-    );
-    await eviction.free(wanted);
-    return blobs.map(({ project }) => project).join(' ');
-  }
-
-  test('are evicted from the project that has most, however long it keeps them', async () => {
-    expect(await after('b b a a a a a a', shortage(30))).toBe('b b a a a');
-  });
-
-  test('of a team count together', async () => {
-    expect(await after('b b b a/1 a/1 a/2 a/2 a/3', shortage(20))).toMatch(/^b b b( a\/\d){3}$/);
-  });
-
-  test('are evicted first from a project that has more than its quota', async () => {
-    expect(await after('b b b b b a/1 a/2 a/2', shortage(20), { a: 10, b: 50 })).toBe('b b b b b a/2');
-  });
-
-  test('do not exceed the quota by logs, of which the project with most loses first', async () => {
-    const [a, b] = [reportsAccount('a'), reportsAccount('b')];
-    expect(await after(`a ${b} ${a} ${a} ${a}`, shortage(20), { a: 10 })).toBe(`a ${b} ${a}`);
-  });
-
-  test('keep half of the space against the uploads of others', async () => {
-    expect(await after('b b b b', shortage(40, { room: 40, project: 'a' }))).toBe('b b b b');
-    expect(await after('b b b b b b', shortage(60, { room: 20, project: 'a' }))).toBe('b b b b');
-  });
-
-  test('give way to what their own project stores', async () => {
-    expect(await after('b a a a', shortage(40, { least: 20, room: 40, project: 'a/web' }))).toBe('b a');
-    expect(await after('b default', shortage(20, { room: 40, project: NO_PROJECT }))).toBe('b');
-  });
-
-  test('give way to the newest uploads, up to an eighth of the store', async () => {
-    expect(await after('upload a a a a a a a', shortage(10))).toBe('upload a a a a a a');
-    expect(await after('upload1 upload2 upload3 a a a a a', shortage(20))).toBe('upload3 a a a a a');
-    expect(await after('upload1 upload2 a a a a a a', shortage(20))).toBe('upload2 a a a a a');
-  });
-
-  test('keep their protected half even against the newest uploads', async () => {
-    expect(await after('upload b b b b b b b', shortage(10, { room: 60, project: 'a' }))).toBe('b b b b b b b');
-  });
-
-  test('are not protected while the log lacks room', async () => {
-    expect(await after('b a', shortage(100, { room: -Infinity }))).toBe('');
-  });
-});
-
-it('pins blobs for some time and then forgets them', () => {
-  let now = 0;
-  const pins = new Pins(() => now);
-  const names = Array.from({ length: 100 }, (_, at) => digestOf(Buffer.of(at)));
-  for (const name of names) pins.add(name, 1000);
-  pins.add(names[1]!, 10);
-  now = 999;
-  expect(names.every((name) => pins.has(name))).toBe(true);
-  now = 1000;
-  expect(names.some((name) => pins.has(name))).toBe(false);
-  pins.add(names[0]!, 1000);
-  expect(pins.size).toBe(1);
-});
-
-describe('the newest upload stays', () => {
-  function storeOf(uses: readonly number[], { pinned = [] as number[], onScan = (_from?: number) => {} } = {}) {
-    const blobOf = (lastUse: number): UsedBlob => ({
-      name: blobName('sha256', String(lastUse).padStart(64, '0')),
-      size: 10,
-      lastUse,
-      inline: false,
-      project: null,
-    });
-    const store = { now: NOW, uses: new Set(uses) };
-    const index = indexOf(() => [...store.uses].toSorted((a, b) => a - b).map(blobOf));
-    const eviction = new Eviction(
-      {
-        index: { ...index, leastUsed: (...query) => (onScan(query[2]?.from), index.leastUsed(...query)) },
-        needed: { mark: async () => true, has: () => false, forgetStale: () => false },
-        now: () => store.now,
-        quotas: () => new Map(),
-        mayEvict: async (names) => names.map(() => true),
-        remove: async ({ hash }) => !pinned.includes(Number(hash)) && store.uses.delete(Number(hash)),
-      },
-      { ...BLOB_LIMITS, freshPart: 1 / 4 },
-    );
-    return { store, free: () => eviction.free(shortage(10, { room: -Infinity })) };
-  }
-
-  it.each([
-    [[NOW - 2], NOW - 1],
-    [[NOW - 2, NOW - 1], NOW + 99],
-  ])('if older ones are pinned: %j', async (pinned, evicted) => {
-    const uses = [NOW - 2, NOW - 1, NOW, NOW + 99];
-    const { store, free } = storeOf(uses, { pinned });
-    await free();
-    expect(uses.filter((use) => !store.uses.has(use))).toEqual([evicted]);
-  });
-
-  it('if it arrives while the outputs are read', async () => {
-    const onScan = (from = 0): void => {
-      if (from > store.now) store.uses.add((store.now += 1));
+    const store = storeOf(`cached cached cached cached ${labels}`, { releaseNames });
+    const name = (blobs: readonly number[]): void => {
+      store.state.needed = new Set(blobs);
+      store.state.parts = [{ project: 'a', use: 'sources', bytes: blobs.length * SIZE }];
     };
-    const { store, free } = storeOf([NOW + 99], { onScan });
-    await free();
-    expect(store.uses).not.toContain(NOW + 99);
-    expect(store.uses.size).toBe(store.now - NOW);
+    name([0, 1, 2, 3]);
+    return { ...store, releaseNames };
+  }
+
+  it('are deleted while their project holds most, and their blobs then give way', async () => {
+    const { free, releaseNames } = withSources('output:b', true);
+    expect(await free(1)).toEqual([0]);
+    expect(releaseNames).toHaveBeenCalledWith('a', 'sources', 1 / 4);
+  });
+
+  it('stay while another project holds more', async () => {
+    const { free, releaseNames } = withSources('output:b output:b output:b output:b output:b', true);
+    expect(await free(1)).toEqual([4]);
+    expect(releaseNames).not.toHaveBeenCalled();
+  });
+
+  it('that cannot be deleted leave the loss to others', async () => {
+    expect(await withSources('output:b', false).free(1)).toEqual([4]);
+  });
+
+  it('are part of the usage, beside work and blobs', async () => {
+    const { eviction, state } = withSources('cached expired:b log:b', false);
+    state.needed.add(4);
+    // The cluster has twice as much as this node.
+    state.parts = [
+      { project: 'a', use: 'sources', bytes: 80 },
+      { project: 'a', use: 'inputs', bytes: 20 },
+    ];
+    expect((await eviction.usage())?.parts).toEqual([
+      { project: 'b', kind: 'expired', bytes: 10 },
+      { project: 'b', kind: 'logs', bytes: 10 },
+      { project: 'a', kind: 'sources', bytes: 40 },
+      { project: 'a', kind: 'work', bytes: 10 },
+    ]);
+  });
+});
+
+describe('a large store', () => {
+  const LARGE = { quickSurveyBlobs: 4, surveyPart: 1 / 4 };
+  const many = (label: string, count: number): string => Array.from({ length: count }, () => label).join(' ');
+
+  it('is counted again only when a part of it was written', async () => {
+    const { eviction, state, add, free } = storeOf(many('output', 40), {}, LARGE);
+    await eviction.usage();
+    for (let written = 0; written < 15; written += 1) {
+      await free(1);
+      add('output');
+    }
+    expect(state.surveys).toBe(2);
+  });
+
+  it('is searched from the last evicted blob of a project onwards', async () => {
+    const { eviction, index, free } = storeOf(`${many('cached:b', 15)} ${many('output', 25)}`, {}, LARGE);
+    await eviction.usage();
+    index.leastUsed.mockClear();
+    expect(await free(2)).toEqual([15, 16]);
+    expect(index.leastUsed).toHaveBeenCalledTimes(1);
+  });
+
+  it('does not refuse a put because its survey is old', async () => {
+    const { eviction, state, free } = storeOf(many('output', 10), {}, LARGE);
+    state.needed = new Set([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+    await eviction.usage();
+    state.needed.delete(7);
+    expect(await free(1)).toEqual([7]);
   });
 });

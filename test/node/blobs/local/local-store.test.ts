@@ -539,6 +539,7 @@ describe('space', () => {
         mark: async () => true,
         has: ({ hash }) => isNeeded && hash === nameOf(needed!).hash,
         forgetStale: () => false,
+        parts: () => [],
       },
       mayEvict: async (names) => names.map(({ hash }) => hash !== nameOf(alone!).hash),
     });
@@ -560,7 +561,7 @@ describe('space', () => {
     expect(await store.stat(nameOf(pinned))).toBeNull();
   });
 
-  test('is freed by evicting blobs that must be kept only after all others, those with the earliest time first', async () => {
+  test('is freed by evicting the outputs whose time ends first, while they take more than the build cache', async () => {
     let now = 1_000_000;
     const day = 24 * 60 * 60 * 1000;
     const store = await openStore(await tempFolder(), { capacityBytes: 8 * KIB, now: () => now });
@@ -576,12 +577,12 @@ describe('space', () => {
     await keep(none!, null);
     const gone: number[] = [];
     for (const number of [11, 12, 13]) {
-      now += 100_000;
+      now += BLOB_LIMITS.recentMs;
       await keep(sample(number, 2 * KIB), now + 4 * day);
       const sizes = await store.sizes([long!, short!, none!, both!].map(nameOf));
       gone.push(sizes.findIndex((size, at) => size === null && !gone.includes(at)));
     }
-    expect(gone).toEqual([2, 1, 3]);
+    expect(gone).toEqual([1, 3, 0]);
   });
 
   test('is reserved for blobs that are being written, so two that do not fit together are not both accepted', async () => {
@@ -623,7 +624,8 @@ test('thousands of blobs are looked up and marked as used without disk access or
   store.foldersChecked();
   const names = Array.from({ length: 5000 }, (_, at) => nameOf(Buffer.from(String(at))));
   await Promise.all(names.map((name, at) => store.index.set(name, { size: at, lastUse: now, inline: false }, null)));
-  const uses = async () => (await store.index.leastUsed(names.length + 1, null)).map(({ lastUse }) => lastUse);
+  const uses = async () =>
+    (await store.index.leastUsed({ limit: names.length + 1, after: null })).blobs.map(({ lastUse }) => lastUse);
   now += 59_999;
   expect(await store.useAll([...names, NAME], 'durable')).toEqual([...names.keys(), null]);
   expect(await uses()).toEqual(names.map(() => 1_000_000));

@@ -98,8 +98,8 @@ describe('a batch', () => {
     await Promise.all([store.putMany(BLOBS, UPLOAD), store.putMany(BLOBS, UPLOAD)]);
     const keepUntil = Date.UTC(2100, 0, 1);
     expect((await store.putMany(BLOBS, { keepUntil, project: 'team' })).every(({ existed }) => existed)).toBe(true);
-    const used = await store.index.leastUsed(1000, null);
-    expect(used.map(({ lastUse, project }) => [lastUse, project])).toEqual(BLOBS.map(() => [keepUntil, 'team']));
+    const { blobs: used } = await store.index.leastUsed({ limit: 1000, after: null });
+    expect(used.map(({ lastUse, account }) => [lastUse, account])).toEqual(BLOBS.map(() => [keepUntil, 'team']));
     expect(await packsOf(store)).toHaveLength(1);
   });
 
@@ -240,7 +240,8 @@ describe('the space of removed blobs', () => {
     const [, absent] = await Promise.all([store.reclaim(), absentIn(store, BLOBS.slice(10, 50))]);
     expect([absent, store.damaged, await absentIn(store, BLOBS.slice(0, 50))]).toEqual([[], 1, [3]]);
     expect(await bytesOfPacks(store)).toBeLessThan(50 * SIZE);
-    expect(await store.index.leastUsed(1, null)).toMatchObject([{ lastUse: keepUntil, project: 'team' }]);
+    const { blobs } = await store.index.leastUsed({ limit: 1, after: null });
+    expect(blobs).toMatchObject([{ lastUse: keepUntil, account: 'team' }]);
   });
 
   test('is not taken from blobs that a wrong count of the pack leaves out', async () => {

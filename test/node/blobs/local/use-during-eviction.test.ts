@@ -101,7 +101,7 @@ test('an upload that does not match a stored blob does not keep it for its proje
   const { store, oldest } = await fullStore(LARGE);
   const options = { size: LARGE, keepUntil: 100 * HOUR_MS, project: 'other' };
   await expect(store.put(nameOf(oldest), chunksOf(oldest.subarray(0, SMALL)), options)).rejects.toThrow('do not match');
-  expect(await store.index.leastUsed(3, null, { from: options.keepUntil })).toEqual([]);
+  expect((await store.index.leastUsed({ limit: 3, after: null, from: options.keepUntil })).blobs).toEqual([]);
 });
 
 test('a job stores an output again whose blob is removed during the comparison', async () => {

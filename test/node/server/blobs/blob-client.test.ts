@@ -37,6 +37,7 @@ async function open(folder: string): Promise<BlobClient> {
     {
       entry: new URL('../../../../node/layers/blob-thread.ts', import.meta.url),
       logger: pino({ level: 'silent' }),
+      releaseNames: async () => false,
       onFatal: (error) => {
         throw error;
       },

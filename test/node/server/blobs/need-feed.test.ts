@@ -34,10 +34,11 @@ class FollowedFeed {
   readonly feed: NeedFeed;
 
   constructor(barrier: () => Promise<void> = async () => {}) {
-    const { projects, tokens, identityProviders } = new ClusterState();
-    const teams = { projects, tokens, identityProviders };
+    const { projects, tokens, identityProviders, pipelines, groups } = new ClusterState();
+    const others = { projects, tokens, identityProviders, pipelines, groups };
     this.feed = new NeedFeed({
-      replica: { state: { jobs: this.jobs, names: this.names, schedules: this.schedules, ...teams }, barrier },
+      replica: { state: { jobs: this.jobs, names: this.names, schedules: this.schedules, ...others }, barrier },
+      jobsOfGroup: async () => [],
       findJob: async (id) => {
         this.looked.push(id);
         return this.stored.get(id) ?? null;

@@ -2,6 +2,7 @@ import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { NeededBlobs } from '../../../../node/blobs/needed/needed-blobs.ts';
+import { NameRelease } from '../../../../node/server/blobs/name-release.ts';
 import { NeedFeed } from '../../../../node/server/blobs/need-feed.ts';
 import { StorageAdmission } from '../../../../node/server/blobs/storage-admission.ts';
 import type { Principal } from '../../../../src/access/auth.ts';
@@ -21,6 +22,7 @@ import {
   submit,
   TestReplica,
 } from '../../../src/builders.ts';
+import { createPipeline } from '../../../src/pipeline-builders.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 
 const MB = 1_000_000;
@@ -55,8 +57,9 @@ async function setUp(quota: number | null) {
       }),
   };
   const blobs = { need: async (change: Parameters<NeededBlobs['change']>[0]) => needed.change(change) };
-  const feed = new NeedFeed({ replica, findJob: async () => null, blobs, logger });
-  const admission = new StorageAdmission({ replica, feed, blobs: needed });
+  const feed = new NeedFeed({ replica, findJob: async () => null, jobsOfGroup: async () => [], blobs, logger });
+  const names = new NameRelease({ replica, deletionOfImage: () => null, logger });
+  const admission = new StorageAdmission({ replica, feed, names, blobs: needed });
   /** Each file is a letter and its size in MB, such as `a2`. */
   const tree = (...names: readonly string[]): string => {
     const files = names.map((name) => {
@@ -134,6 +137,23 @@ describe('the inputs of a project', () => {
     expect(await codes(job(2, tree('d1')))).toEqual(['storageFull']);
   });
 
+  it('displace its least recently used caches and sources at its quota, if that is enough', async () => {
+    const { applied, tree, job, named, codes } = await setUp(9 * MB);
+    for (const [space, name] of [
+      ['pipeline', 'a'],
+      ['cache', 'b'],
+      ['file', 'c'],
+    ] as const) {
+      applied.at += 1;
+      await codes(named(space, name, `${name}3`));
+    }
+    const names = () => Array.from(applied.state.names.values(), ({ name }) => name);
+    expect(await codes(job(1, tree('d7')))).toEqual(['storageFull']);
+    expect(names()).toEqual(['a', 'b', 'c']);
+    expect(await codes(job(1, tree('d2')))).toEqual([true]);
+    expect(names()).toEqual(['b', 'c']);
+  });
+
   it('are not revealed to a token of another project', async () => {
     const { applied, replica, tree, job } = await setUp(MB);
     applied.local(TEAM_TOKEN);
@@ -156,17 +176,24 @@ describe('half of the blob space', () => {
     expect(await codes(job(3, tree('c9'), 'other'))).toEqual([true]);
   });
 
-  it('is kept by deleting the least recently used caches, if that is enough', async () => {
+  it('is not used up by caches and by the sources of earlier pipelines', async () => {
     const { applied, tree, job, named, codes } = await setUp(null);
     await codes(TEAM_TOKEN);
-    for (const name of ['a', 'b', 'c']) {
-      applied.at += 1;
-      await codes(named('cache', name, `${name}3`));
-    }
-    const caches = () => [...applied.state.names.in('cache', 'team').keys()];
-    expect([await codes(job(1, tree('d11'), 'team')), caches()]).toEqual([['storageFull'], ['a', 'b', 'c']]);
-    expect([await codes(named('cache', 'c', 'e3')), caches()]).toEqual([[true], ['a', 'b', 'c']]);
-    expect([await codes(job(1, tree('d3'), 'team')), caches()]).toEqual([[true], ['b', 'c']]);
+    expect(await codes(named('cache', 'a', 'a6'), named('pipeline', 'b', 'b6'))).toEqual([true, true]);
+    expect(await codes(job(1, tree('c9'), 'team'), named('pipeline', 'd', 'd6'))).toEqual([true, true]);
+    expect(applied.state.names.size).toBe(3);
+  });
+
+  it('counts the sources of a running pipeline once, with its name and its jobs', async () => {
+    const { tree, job, named, codes } = await setUp(null);
+    await codes(TEAM_TOKEN);
+    const pipeline = (n: number, file: string) => ({
+      ...createPipeline(n, { project: 'team' }),
+      sources: [tree(file)],
+    });
+    expect(await codes(named('pipeline', 'a', 'a6'), pipeline(1, 'a6'))).toEqual([true, true]);
+    expect(await codes(job(1, tree('a6'), 'team'))).toEqual([true]);
+    expect(await codes(pipeline(2, 'b6'))).toEqual(['storageFull']);
   });
 
   it('is no limit for any project until a token is limited to projects', async () => {

@@ -9,11 +9,17 @@ import type { BlobName } from '../../../../src/content/cas/digest.ts';
 /** Blobs in memory. */
 export class FakeBlobs implements ServedBlobs {
   readonly stored = new Map<string, Buffer>();
+  /** The projects of the blobs that are kept like logs, by hash. */
+  readonly logs = new Map<string, string>();
 
   add(bytes: Buffer): string {
     const hash = createHash('sha256').update(bytes).digest('hex');
     this.stored.set(hash, bytes);
     return hash;
+  }
+
+  async keepAsLog({ hash }: BlobName, project: string): Promise<void> {
+    this.logs.set(hash, project);
   }
 
   async put({ function: by, hash }: BlobName, bytes: AsyncIterable<Uint8Array>): Promise<PutResult> {

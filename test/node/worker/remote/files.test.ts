@@ -43,7 +43,7 @@ beforeAll(async () => {
   const entry = new URL('../../../../node/layers/blob-thread.ts', import.meta.url);
   const trees = { filesFolder: join(folder, 'inputs'), filesBytes: 0 };
   store = await startBlobClient(
-    { entry, logger, onFatal: (error) => expect.fail(error.message) },
+    { entry, logger, releaseNames: async () => false, onFatal: (error) => expect.fail(error.message) },
     { folder, capacityBytes: 1024 * MIB, copies: 1, trees, network },
   );
 });
@@ -314,7 +314,7 @@ describe('a worker', () => {
     const removeFolder = (path: string) => rm(path, { recursive: true, force: true });
     const caches = new JobCaches(
       { trees: blobs, blobs, names, folders, removeFolder, logger },
-      { jobUser: null, role: 'worker' },
+      { hasPlainUser: false, role: 'worker' },
     );
     const kept = { 'a/deps/old': sample(6, MIB) };
     expect(await caches.store(job, await workWith(kept), 'succeeded')).toBeNull();

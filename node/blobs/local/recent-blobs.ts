@@ -1,0 +1,33 @@
+import type { BlobName } from '../../../src/content/cas/digest.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+
+/**
+ * The blobs with a time to be kept that were stored or reported as present in the last minutes. The index has only the
+ * end of that time. An output with a short one would otherwise be evicted before the end of its job is committed.
+ */
+export class RecentBlobs {
+  readonly #now: () => number;
+  readonly #limits: Pick<BlobLimits, 'recentMs' | 'recentBlobs'>;
+  /** The times by hash, in two generations, so that old entries are dropped together. */
+  #newer = new Map<string, number>();
+  #older = new Map<string, number>();
+
+  /** @param now milliseconds since the epoch */
+  constructor(now: () => number, limits: Pick<BlobLimits, 'recentMs' | 'recentBlobs'>) {
+    this.#now = now;
+    this.#limits = limits;
+  }
+
+  add({ hash }: BlobName): void {
+    if (this.#newer.size >= this.#limits.recentBlobs) {
+      this.#older = this.#newer;
+      this.#newer = new Map();
+    }
+    this.#newer.set(hash, this.#now());
+  }
+
+  has({ hash }: BlobName): boolean {
+    const at = this.#newer.get(hash) ?? this.#older.get(hash);
+    return at !== undefined && this.#now() - at < this.#limits.recentMs;
+  }
+}

@@ -1,0 +1,164 @@
+import { NO_PROJECT } from '../../../src/base/shares.ts';
+import { isNameKind, type SpaceUsage, type UsageKind } from '../../../src/space/kinds.ts';
+import type { Age, Holding } from '../../../src/space/rule.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { NeededBlobs } from '../needed/needed-blobs.ts';
+import type { NeededPart } from '../needed/needs.ts';
+import { readAccount } from './accounts.ts';
+import type { BlobIndex, BlobUse } from './blob-index.ts';
+import type { RecentBlobs } from './recent-blobs.ts';
+
+export interface SurveyDependencies {
+  readonly index: Pick<BlobIndex, 'leastUsed' | 'blobs' | 'bytes'>;
+  readonly needed: Pick<NeededBlobs, 'mark' | 'has' | 'forgetStale' | 'parts'>;
+  readonly recent: Pick<RecentBlobs, 'has'>;
+  /** The most that the blobs of this node can have. */
+  readonly capacityBytes: () => number;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+/** Evictions update both changeable fields. */
+export interface SurveyedHolding extends Holding {
+  bytes: number;
+  /** No blob of the holding has an earlier last use, so a search for its oldest ones can begin here. */
+  from: number;
+}
+
+/** What can give way on this node, as it was at some time. */
+export interface Survey {
+  readonly holdings: readonly SurveyedHolding[];
+  readonly usage: SpaceUsage;
+  /** The bytes that were evicted since then. */
+  evictedBytes: number;
+}
+
+/**
+ * Counts the blobs of this node by project, kind and age. That reads the whole index, so a large store is counted in the
+ * background, and evictions use the previous result meanwhile.
+ */
+export class Surveyor {
+  readonly #dependencies: SurveyDependencies;
+  readonly #limits: BlobLimits;
+  #last: Survey | null = null;
+  #counting: Promise<Survey | null> | null = null;
+  #isStopped = false;
+
+  constructor(dependencies: SurveyDependencies, limits: BlobLimits) {
+    this.#dependencies = dependencies;
+    this.#limits = limits;
+  }
+
+  /** Whether the store is so small that every eviction can wait for a new survey. */
+  get isQuick(): boolean {
+    return this.#dependencies.index.blobs <= this.#limits.quickSurveyBlobs;
+  }
+
+  /** A survey that takes little time. Null while the needed blobs are unknown. */
+  async available(): Promise<Survey | null> {
+    if (this.isQuick) return await this.renewed();
+    // A failure of the index also fails the eviction that called this, with the same error.
+    if (this.#last === null || this.#isOutdated(this.#last)) this.renewed().catch(() => undefined);
+    // Until the first survey is complete, the least recently used blobs give way, whatever their project.
+    return this.#last ?? (await this.#count(this.#limits.quickSurveyBlobs));
+  }
+
+  /** A survey that is not outdated, however long that takes. Null while the needed blobs are unknown. */
+  async current(): Promise<Survey | null> {
+    return this.isQuick || this.#last === null || this.#isOutdated(this.#last) ? await this.renewed() : this.#last;
+  }
+
+  /** A new survey, or the one that is in progress. Null while the needed blobs are unknown. */
+  renewed(): Promise<Survey | null> {
+    return (this.#counting ??= this.#renew().finally(() => (this.#counting = null)));
+  }
+
+  /** The holding to which a blob belongs now, unless it is needed. */
+  classify({ name, lastUse, account }: BlobUse): Omit<Holding, 'bytes'> {
+    const { recent, now } = this.#dependencies;
+    const idleMs = now() - lastUse;
+    const { project, kind } =
+      account === null
+        ? ({ project: NO_PROJECT, kind: idleMs < 0 ? 'outputs' : 'buildCache' } as const)
+        : readAccount(account);
+    const isKept = idleMs < 0 && kind !== 'buildCache';
+    let age: Age = 'usual';
+    if (recent.has(name) || (!isKept && idleMs < this.#limits.recentMs)) age = 'recent';
+    else if (!isKept && kind !== 'buildCache') age = 'expired';
+    return { project, kind, age };
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.allSettled([this.#counting]);
+  }
+
+  #isOutdated({ usage, evictedBytes }: Survey): boolean {
+    const { index, now } = this.#dependencies;
+    const { surveyPart, recentMs } = this.#limits;
+    const written = index.bytes + evictedBytes - usage.bytes;
+    return written >= usage.capacityBytes * surveyPart || now() - usage.countedAt >= recentMs;
+  }
+
+  async #renew(): Promise<Survey | null> {
+    this.#dependencies.needed.forgetStale();
+    const survey = await this.#count(Infinity);
+    this.#last = survey ?? this.#last;
+    return survey;
+  }
+
+  /** @param most it ends after this many blobs that are not needed, and then leaves out the names */
+  async #count(most: number): Promise<Survey | null> {
+    const { index, needed, capacityBytes, now } = this.#dependencies;
+    const start = { capacityBytes: capacityBytes(), bytes: index.bytes, countedAt: now() };
+    const holdings = new Map<string, SurveyedHolding>();
+    let neededBytes = 0;
+    let counted = 0;
+    let after: BlobUse | null = null;
+    do {
+      const page = await index.leastUsed({ limit: this.#limits.surveyBatch, after });
+      if (this.#isStopped || !(await needed.mark())) return null;
+      for (const blob of page.blobs) {
+        if (needed.has(blob.name, blob.size)) {
+          neededBytes += blob.size;
+          continue;
+        }
+        const found = this.classify(blob);
+        const holding = holdings.getOrInsertComputed(keyOf(found), () => ({ ...found, bytes: 0, from: blob.lastUse }));
+        holding.bytes += blob.size;
+        counted += 1;
+      }
+      after = page.last;
+    } while (after !== null && counted < most);
+    const parts = after === null ? partsOnThisNode(needed.parts(), neededBytes) : [];
+    const ofNames = parts.flatMap(({ project, use, bytes }): SurveyedHolding[] =>
+      isNameKind(use) ? [{ project, kind: use, age: 'usual', bytes, from: 0 }] : [],
+    );
+    const usage = { ...start, parts: usageOf([...holdings.values()], parts) };
+    return { holdings: [...holdings.values(), ...ofNames], usage, evictedBytes: 0 };
+  }
+}
+
+export function keyOf({ project, kind, age }: Omit<Holding, 'bytes'>): string {
+  return `${kind} ${age} ${project}`;
+}
+
+/** The marks do not say for what a blob is needed, so its bytes are divided like the needs of the whole cluster. */
+function partsOnThisNode(parts: readonly NeededPart[], neededBytes: number): readonly NeededPart[] {
+  const total = parts.reduce((sum, { bytes }) => sum + bytes, 0);
+  const factor = Math.min(1, neededBytes / Math.max(1, total));
+  return parts.map((part) => ({ ...part, bytes: Math.ceil(part.bytes * factor) }));
+}
+
+function usageOf(holdings: readonly Holding[], needed: readonly NeededPart[]): SpaceUsage['parts'] {
+  const parts = new Map<string, { readonly project: string; readonly kind: UsageKind; bytes: number }>();
+  const add = (project: string, kind: UsageKind, bytes: number): void => {
+    parts.getOrInsert(`${kind} ${project}`, { project, kind, bytes: 0 }).bytes += bytes;
+  };
+  for (const { project, kind, age, bytes } of holdings) add(project, age === 'expired' ? age : kind, bytes);
+  for (const { project, use, bytes } of needed) {
+    if (isNameKind(use)) add(project, use, bytes);
+    else add(project, use === 'names' ? 'lasting' : 'work', bytes);
+  }
+  return [...parts.values()].filter(({ bytes }) => bytes > 0);
+}

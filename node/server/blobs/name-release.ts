@@ -1,0 +1,129 @@
+import type { Logger } from 'pino';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { Shares } from '../../../src/base/shares.ts';
+import type { ContentName } from '../../../src/content/content-name.ts';
+import { isInProject } from '../../../src/projects/project-settings.ts';
+import { kindOfName, type NameKind, SPACE_OF_KIND } from '../../../src/space/kinds.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import type { Replica } from '../replica/replica.ts';
+
+export interface NameReleaseDependencies {
+  readonly replica: Pick<Replica, 'state' | 'propose'>;
+  /** The command that deletes a replaced image. Null: unfinished work needs it, or it goes only with another manifest. */
+  readonly deletionOfImage: (name: ContentName) => Command | null;
+  readonly logger: Logger;
+}
+
+/** The limits on names, and what a name takes of each. */
+const AMOUNTS = {
+  contentNames: () => 1,
+  allContentParts: ({ parts }: ContentName) => parts.length,
+} as const;
+
+/** When names take the first part of a limit, they give way until they take the second. */
+const FULL_PART = 0.9;
+const TRIMMED_PART = 0.8;
+
+/** Deletes names that give way, the least recently used ones first. Their blobs can then be evicted. */
+export class NameRelease {
+  readonly #dependencies: NameReleaseDependencies;
+
+  constructor(dependencies: NameReleaseDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** For a full store: see `ReleaseNames`. @throws as `Replica.propose` */
+  async releasePart(project: string, kind: NameKind, part: number): Promise<boolean> {
+    const { names } = this.#dependencies.replica.state;
+    const ofKind = names
+      .in(SPACE_OF_KIND[kind], project)
+      .values()
+      .filter((name) => kindOfName(name) === kind);
+    const candidates = this.#inOrder(ofKind);
+    // The names may share most of their content, so their sizes say only how they compare with each other.
+    return await this.#delete(takeBytes(candidates, part * bytesOf(candidates)));
+  }
+
+  /**
+   * For a project at its limit: deletes names of it and of those below it that have these bytes, if there are enough.
+   * @param spared the names that must stay
+   * @returns whether any was deleted
+   * @throws as `Replica.propose`
+   */
+  async releaseBytes(project: string, bytes: number, spared: (name: ContentName) => boolean): Promise<boolean> {
+    const candidates = this.#below(project).filter((name) => !spared(name));
+    return bytesOf(candidates) >= bytes && (await this.#delete(takeBytes(candidates, bytes)));
+  }
+
+  /** For a project whose trees have too many entries: deletes the older half of its names. @throws as `Replica.propose` */
+  async releaseHalf(project: string): Promise<boolean> {
+    const candidates = this.#below(project);
+    return await this.#delete(candidates.slice(0, Math.ceil(candidates.length / 2)));
+  }
+
+  /** Keeps room in the limits on the number of names. The projects with most lose. @throws as `Replica.propose` */
+  async keepRoom(): Promise<void> {
+    const { state } = this.#dependencies.replica;
+    for (const limit of ['contentNames', 'allContentParts'] as const) {
+      const { total } = state.holdings[limit];
+      if (total < LIMITS[limit] * FULL_PART) continue;
+      const amountOf = AMOUNTS[limit];
+      const candidates = this.#inOrder(state.names.values()).filter((name) => amountOf(name) > 0);
+      const shares = new Shares();
+      for (const name of candidates) shares.add(name.project, amountOf(name));
+      const surplus = shares.surplus(Math.max(0, shares.total - Math.ceil(total - LIMITS[limit] * TRIMMED_PART)));
+      await this.#delete(candidates.filter((name) => surplus.take(name.project, amountOf(name))));
+    }
+  }
+
+  #below(project: string): readonly ContentName[] {
+    const { names } = this.#dependencies.replica.state;
+    return this.#inOrder(names.values().filter((name) => isInProject(name.project, project)));
+  }
+
+  /** Those of the names that may give way now. */
+  #inOrder(names: IteratorObject<ContentName>): readonly ContentName[] {
+    return [...names.filter((name) => this.#mayGiveWay(name))].sort((a, b) => a.usedAt - b.usedAt);
+  }
+
+  #mayGiveWay(name: ContentName): boolean {
+    const { replica, deletionOfImage } = this.#dependencies;
+    const kind = kindOfName(name);
+    if (kind === 'replacedImages') return deletionOfImage(name) !== null;
+    if (kind === 'testResults') return replica.state.testRuns.get(name.name)?.state !== 'running';
+    return kind !== null;
+  }
+
+  /** @returns whether any name is gone. One that was set again meanwhile stays. */
+  async #delete(names: readonly ContentName[]): Promise<boolean> {
+    const { replica, logger } = this.#dependencies;
+    for (let from = 0; from < names.length; from += LIMITS.namesAtOnce) {
+      const commands = this.#commandsFor(names.slice(from, from + LIMITS.namesAtOnce));
+      if (commands.length > 0) await replica.propose(SYSTEM, commands);
+    }
+    const gone = names.filter(({ space, project, name }) => !replica.state.names.in(space, project).has(name));
+    if (gone.length > 0) logger.info({ names: gone.length }, 'the least recently used names gave way to newer content');
+    return gone.length > 0;
+  }
+
+  #commandsFor(names: readonly ContentName[]): readonly Command[] {
+    const { images = [], others = [] } = Object.groupBy(names, (name) =>
+      kindOfName(name) === 'replacedImages' ? 'images' : 'others',
+    );
+    const commands = images.flatMap((image) => this.#dependencies.deletionOfImage(image) ?? []);
+    const deleted = others.map(({ space, project, name, digest }) => ({ space, project, name, digest }));
+    return deleted.length === 0 ? commands : [...commands, { kind: 'changeNames', set: [], deleted, owner: null }];
+  }
+}
+
+/** The first names that have these bytes together, and at least one. */
+function takeBytes(names: readonly ContentName[], bytes: number): readonly ContentName[] {
+  let sum = 0;
+  const last = names.findIndex((name) => (sum += name.bytes) >= bytes);
+  return last === -1 ? names : names.slice(0, last + 1);
+}
+
+function bytesOf(names: readonly ContentName[]): number {
+  return names.reduce((sum, { bytes }) => sum + bytes, 0);
+}

@@ -1,0 +1,55 @@
+// The kinds of content that give way when a store is full. The rule that chooses among them is in `rule.ts`.
+import { CACHE_SPACE, type ContentName, IMAGE_SPACE, PIPELINE_SPACE, TEST_RUN_SPACE } from '../content/content-name.ts';
+
+/**
+ * Blobs of these kinds are evicted one by one.
+ * - `outputs`: the output files of jobs, until their retention ends.
+ * - `logs`: the logs of jobs, the events of builds and the plans of pipelines.
+ * - `buildCache`: blobs without a time to keep them, such as those of Bazel and the inputs of earlier jobs.
+ */
+export const BLOB_KINDS = ['outputs', 'logs', 'buildCache'] as const;
+export type BlobKind = (typeof BLOB_KINDS)[number];
+
+/** Content of these kinds is useful only if it is complete, so its name is deleted before any of its blobs is evicted. */
+export const NAME_KINDS = ['caches', 'sources', 'testResults', 'replacedImages'] as const;
+export type NameKind = (typeof NAME_KINDS)[number];
+
+export type SpaceKind = BlobKind | NameKind;
+
+export const SPACE_OF_KIND: Readonly<Record<NameKind, string>> = {
+  caches: CACHE_SPACE,
+  sources: PIPELINE_SPACE,
+  testResults: TEST_RUN_SPACE,
+  replacedImages: IMAGE_SPACE,
+};
+
+/** Null for a lasting name, which stays until it expires or is deleted. */
+export function kindOfName({ space, replaced }: Pick<ContentName, 'space' | 'replaced'>): NameKind | null {
+  if (space === IMAGE_SPACE && replaced !== true) return null;
+  return NAME_KINDS.find((kind) => SPACE_OF_KIND[kind] === space) ?? null;
+}
+
+export function isNameKind(kind: string): kind is NameKind {
+  return (NAME_KINDS as readonly string[]).includes(kind);
+}
+
+/**
+ * What the space of a member is used for, besides the kinds that give way.
+ * - `work`: what unfinished jobs, schedules and running pipelines need.
+ * - `lasting`: images and other content with a lasting name.
+ * - `expired`: outputs and logs whose time is over.
+ */
+export type UsageKind = SpaceKind | 'work' | 'lasting' | 'expired';
+
+export interface SpaceUsage {
+  /** The most that the blobs of the member can have, and what they have. */
+  readonly capacityBytes: number;
+  readonly bytes: number;
+  /** When the blobs were counted, in milliseconds since the epoch. */
+  readonly countedAt: number;
+  /**
+   * The parts of `bytes`. `work`, `lasting` and the kinds of names are estimates: their content may overlap, and is
+   * counted for the whole cluster. The project `NO_PROJECT` has what tokens for the whole cluster have uploaded.
+   */
+  readonly parts: readonly { readonly project: string; readonly kind: UsageKind; readonly bytes: number }[];
+}

@@ -1,0 +1,104 @@
+// The rule for space: what gives way when a store is full. The manual states it in docs/guides/files.md#space.
+// What unfinished work needs and what has a lasting name is never offered to this rule.
+import { Shares } from '../base/shares.ts';
+import { isInProject } from '../projects/project-settings.ts';
+import type { SpaceKind } from './kinds.ts';
+
+/** `recent`: stored or used in the last minutes, so a job that is about to be submitted or to end may need it. */
+export type Age = 'expired' | 'usual' | 'recent';
+
+/** What a project has of one kind and age. When a holding loses bytes, its oldest content goes. */
+export interface Holding {
+  readonly project: string;
+  readonly kind: SpaceKind;
+  readonly age: Age;
+  readonly bytes: number;
+}
+
+export interface Loss<Held extends Holding = Holding> {
+  readonly holding: Held;
+  readonly bytes: number;
+}
+
+export interface Pressure {
+  /** The bytes to free, and how many of them are needed now. Recent content gives way only for the latter. */
+  readonly bytes: number;
+  readonly least: number;
+  readonly capacityBytes: number;
+  /** The limit `storage` in bytes, by the projects that have one. */
+  readonly quotas: ReadonlyMap<string, number>;
+}
+
+/** Recent content may take this part of a store. Otherwise a flood of uploads would displace everything else. */
+const RECENT_PART = 1 / 2;
+
+/**
+ * Chooses what gives way next. The losses may add up to less than the pressure asks for: the caller then subtracts them
+ * from the holdings and asks again.
+ * @returns the loss of the largest holding first; none if nothing can give way
+ */
+export function chooseLosses<Held extends Holding>(
+  holdings: readonly Held[],
+  { bytes, least, capacityBytes, quotas }: Pressure,
+): readonly Loss<Held>[] {
+  const ofAge = (age: Age): readonly Held[] => holdings.filter((holding) => holding.age === age && holding.bytes > 0);
+  const usual = ofAge('usual');
+  const recent = ofAge('recent');
+  const flood = sumOf(recent) - Math.floor(capacityBytes * RECENT_PART);
+  const steps = [
+    () => divideLoss(ofAge('expired'), bytes),
+    () => lossesOverQuota(usual, quotas, bytes),
+    () => divideLoss(recent, Math.min(bytes, flood)).map((loss) => passToOlder(loss, usual)),
+    () => divideLoss(usual, bytes),
+    () => divideLoss(recent, least),
+  ];
+  for (const step of steps) {
+    const losses = step();
+    if (losses.length > 0) return losses.toSorted((a, b) => b.holding.bytes - a.holding.bytes);
+  }
+  return [];
+}
+
+/** The projects that hold most lose first, and within a project the largest kinds. */
+function divideLoss<Held extends Holding>(holdings: readonly Held[], bytes: number): readonly Loss<Held>[] {
+  const projects = new Shares();
+  for (const holding of holdings) projects.add(holding.project, holding.bytes);
+  const surplus = projects.surplus(Math.max(0, projects.total - bytes));
+  return [...Map.groupBy(holdings, ({ project }) => project)].flatMap(([project, own]) => {
+    const loss = Math.min(surplus.lossOf(project), sumOf(own));
+    surplus.take(project, loss);
+    return divideAmongKinds(own, loss);
+  });
+}
+
+function divideAmongKinds<Held extends Holding>(holdings: readonly Held[], bytes: number): readonly Loss<Held>[] {
+  const kinds = new Shares();
+  for (const holding of holdings) kinds.add(holding.kind, holding.bytes);
+  const surplus = kinds.surplus(kinds.total - bytes);
+  return holdings.map((holding) => ({ holding, bytes: surplus.lossOf(holding.kind) })).filter((loss) => loss.bytes > 0);
+}
+
+/** Within one project and kind, the oldest content always goes first. */
+function passToOlder<Held extends Holding>(loss: Loss<Held>, older: readonly Held[]): Loss<Held> {
+  const holding = older.find(({ project, kind }) => project === loss.holding.project && kind === loss.holding.kind);
+  return holding === undefined ? loss : { holding, bytes: Math.min(loss.bytes, holding.bytes) };
+}
+
+/** Outputs can exceed the limit of their project, because they are stored after their jobs were accepted. */
+function lossesOverQuota<Held extends Holding>(
+  holdings: readonly Held[],
+  quotas: Pressure['quotas'],
+  bytes: number,
+): readonly Loss<Held>[] {
+  const outputs = holdings.filter(({ kind }) => kind === 'outputs');
+  for (const [project, quota] of quotas) {
+    const own = outputs.filter((holding) => isInProject(holding.project, project));
+    const excess = sumOf(own) - quota;
+    if (excess > 0) return divideLoss(own, Math.min(excess, bytes));
+  }
+  return [];
+}
+
+function sumOf(holdings: readonly Holding[]): number {
+  return holdings.reduce((sum, { bytes }) => sum + bytes, 0);
+}

@@ -1,0 +1,63 @@
+import { pino } from 'pino';
+import { expect, it } from 'vitest';
+import { NameRelease } from '../../../../node/server/blobs/name-release.ts';
+import type { Principal } from '../../../../src/access/auth.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { changeNames, TestReplica } from '../../../src/builders.ts';
+
+/** @param names `SPACE PROJECT NAME` of 10 bytes each, the least recently used first */
+function setUp(...names: readonly string[]) {
+  const applied = TestReplica.founded();
+  applied.system({ kind: 'raiseLevel', level: 4 });
+  for (const name of names) {
+    applied.at += 1;
+    applied.local(changeNames(name.split(' ') as [string, string, string], { bytes: 10 }));
+  }
+  const replica = {
+    state: applied.state,
+    propose: async (by: Principal, commands: readonly Command[]) => applied.propose(by, commands),
+  };
+  const release = new NameRelease({ replica, deletionOfImage: () => null, logger: pino({ level: 'silent' }) });
+  const left = (): string => Array.from(applied.state.names.values(), ({ name }) => name).join(' ');
+  return { applied, release, left };
+}
+
+it('deletes the least recently used part of one kind of one project', async () => {
+  const { applied, release, left } = setUp(
+    'cache b o',
+    'pipeline a p',
+    'cache a 1',
+    'cache a 2',
+    'cache a 3',
+    'cache a 4',
+  );
+  applied.at += 1;
+  applied.local({ kind: 'useName', space: 'cache', project: 'a', name: '1' });
+  expect(await release.releasePart('a', 'caches', 1 / 2)).toBe(true);
+  expect(left()).toBe('o p 1 4');
+});
+
+it('never deletes images with their tag, nor the names of other tools', async () => {
+  const { release, left } = setUp('image a app:1', 'file a toolchain');
+  expect(await release.releasePart('a', 'replacedImages', 1)).toBe(false);
+  expect(await release.releaseBytes('a', 1, () => false)).toBe(false);
+  expect(await release.releaseHalf('a')).toBe(false);
+  expect(left()).toBe('app:1 toolchain');
+});
+
+it('deletes the older half of the names of a team', async () => {
+  const { release, left } = setUp('cache b 1', 'cache a/web 2', 'pipeline a 3', 'cache a 4');
+  expect(await release.releaseHalf('a')).toBe(true);
+  expect(left()).toBe('1 4');
+});
+
+it('keeps room for names, at the cost of the project with most that can give way', async () => {
+  const { applied, release, left } = setUp('cache b 1', 'pipeline a 2', 'pipeline a 3', 'pipeline a 4', 'file a 5');
+  const { contentNames } = applied.state.holdings;
+  await release.keepRoom();
+  expect(left()).toBe('1 2 3 4 5');
+  contentNames.add('images', LIMITS.contentNames * 0.9);
+  await release.keepRoom();
+  expect(left()).toBe('5');
+});
