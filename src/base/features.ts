@@ -69,6 +69,8 @@ export const FEATURES = {
   'spec.caches.resident': 4,
   /** The machine of a job stores and restores the times and modes of a cache's files. */
   'spec.caches.keepTimes': 5,
+  /** The outputs of a job can expire before the job does. */
+  'spec.outputsRetention': 5,
   /** A service is root on its machine, which tokens, pools and connections to GitLab can allow. */
   'spec.services.privileged': 4,
 
@@ -221,6 +223,8 @@ export const FEATURES = {
   incrementalSources: 5,
   /** A pipeline keeps its plan and its sources while it runs, without a name for its plan. */
   pipelineSources: 5,
+  /** A manifest that loses its last tag is marked as replaced, and the cluster deletes unused images. */
+  unusedImages: 5,
   /** The results of actions are written to more members than blobs are, usually to all. */
   localBuildLookups: 5,
 

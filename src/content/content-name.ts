@@ -20,6 +20,8 @@ export interface ContentName extends NamedContent {
   readonly byUnprotectedJob?: true;
   /** Only for the manifests of images: it has lost its last tag, or belongs only to a manifest that has. */
   readonly replaced?: true;
+  /** Only for the manifests of images: it is never marked as replaced (`pinImages`). */
+  readonly pinned?: true;
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;
   /** When it was last used, approximately, or set. */
