@@ -92,6 +92,8 @@ export const FEATURES = {
   priorityScopes: 3,
   /** Limits have a reserve, and those that remove records begin with the project that has most. */
   sharedLimits: 3,
+  /** The limits in `limit-of.ts` are large enough for a month of pipelines. */
+  raisedLimits: 5,
   /** Names of schedules and ids of builds are unique in a project, not in the cluster. */
   namesPerProject: 3,
   /** A job lends its processors and permits to the nested jobs that it waits for. */
@@ -225,6 +227,8 @@ export const FEATURES = {
   pipelineSources: 5,
   /** A manifest that loses its last tag is marked as replaced, and the cluster deletes unused images. */
   unusedImages: 5,
+  /** The test runs of a pipeline's jobs are kept as long as the pipeline. */
+  testRunsStayWithPipeline: 5,
   /** The results of actions are written to more members than blobs are, usually to all. */
   localBuildLookups: 5,
 
