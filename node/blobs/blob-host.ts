@@ -9,6 +9,7 @@ import { type BlobName, type Digest, formatName, type WantedBlob } from '../../s
 import type { MirroredRepository } from '../../src/content/images/image-name.ts';
 import type { SpaceUsage } from '../../src/space/kinds.ts';
 import type { Outputs } from '../../src/jobs/job.ts';
+import type { KeptContent } from '../../src/state/admission/limit-uses.ts';
 import type { AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import type { NetworkKeys } from '../platform/libp2p/cluster-key.ts';
 import { gathered } from '../platform/threads/thread-streams.ts';
@@ -157,7 +158,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     this.folders = new FolderCache((name) => readDirectory(this, name), {
       maxBytes: limits.folderBytes,
     });
-    const space = (): number => local.space.bytes * Math.max(1, (this.#holders.members.length + 1) / copies);
+    const space = (): number => local.space.bytes * this.#membersPerCopy();
     this.#needed = new NeededBlobs(
       { read: (name) => this.#readNeeded(name), stat: (name) => cluster.stat(name), space, logger, clock },
       limits,
@@ -343,6 +344,22 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   /** What the top-level project of this project keeps from eviction, by the reports of `need`. */
   async measure(project: string, precision: Precision): Promise<NeededSize> {
     return await this.#needed.measure(project, precision);
+  }
+
+  /**
+   * What all projects keep from eviction. The part of this node is an estimate, which does not read the index: blobs are
+   * spread evenly, and those that several projects need count for each. Null while the needed blobs are unknown.
+   */
+  async measureAll(precision: Precision): Promise<KeptContent | null> {
+    const kept = await this.#needed.measureAll(precision);
+    if (kept === null) return null;
+    const total = kept.shares.values().reduce((sum, { used }) => sum + used, 0);
+    return { ...kept, store: { used: Math.ceil(total / this.#membersPerCopy()), max: this.#local.capacityBytes } };
+  }
+
+  /** Among how many members one copy of all blobs is spread. */
+  #membersPerCopy(): number {
+    return Math.max(1, (this.#holders.members.length + 1) / this.#options.copies);
   }
 
   async setMembers(known: BlobMembers): Promise<void> {

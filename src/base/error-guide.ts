@@ -58,12 +58,11 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
   },
   storageFull: {
     meaning: 'The project has reached its limit for files or logs, or its share of the blob space.',
-    remedy:
-      'free outputs and logs with `quorate job delete ID`, cancel waiting jobs, remove caches or images, or ask for a higher limit: quorate project show',
+    remedy: 'see what uses the space: quorate storage show',
   },
   tooManyRequests: {
     meaning: 'The node or the cluster has reached the limit that the message names.',
-    remedy: RETRY,
+    remedy: 'make room if the message says how, and otherwise try again in a moment',
   },
   hashMismatch: { meaning: 'The bytes do not match their hash or size.', remedy: null },
   invalidTree: { meaning: 'A tree of files is malformed, or contains a path that escapes it.', remedy: null },
@@ -199,7 +198,10 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
     meaning: 'The runner process of the machine does not respond.',
     remedy: 'check the runners: quorate runner list',
   },
-  diskFull: { meaning: 'The disk, or the space for blobs, is full.', remedy: 'free space on that machine' },
+  diskFull: {
+    meaning: 'The disk, or the space for blobs, is full.',
+    remedy: 'free space on that machine, or see what uses its space for blobs: quorate storage show',
+  },
   diskFailed: { meaning: 'The disk reported an error.', remedy: 'read the log of that node' },
   corrupt: {
     meaning: 'Stored data is damaged.',

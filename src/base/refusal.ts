@@ -1,4 +1,5 @@
 import { Rejection, type RejectionCode, type RejectionDetails } from './errors.ts';
+import { isFillingLimit, limitNamedIn, withRemedies } from './limit-guide.ts';
 
 /** A rejection as plain data. Replicated results contain it, so every replica must produce the same one. */
 export interface Refusal {
@@ -19,9 +20,17 @@ export function refuseOver(code: RejectionCode, limit: NonNullable<Refusal['limi
   return { ok: false, code, message, limit };
 }
 
-export function toRejection({ code, message, field, limit }: Refusal): Rejection {
-  return new Rejection(code, message, {
+export function toRejection(refusal: Refusal): Rejection {
+  const { code, field, limit } = refusal;
+  return new Rejection(code, messageForCaller(refusal), {
     ...(field === undefined ? {} : { field }),
     ...(limit === undefined ? {} : { limit }),
   });
+}
+
+/** The remedies are added here and not in `apply`, whose texts cannot change without a level of the cluster. */
+function messageForCaller({ code, message, limit }: Refusal): string {
+  if (code !== 'storageFull' && code !== 'queueFull' && code !== 'tooManyRequests') return message;
+  const name = limit?.name ?? limitNamedIn(message);
+  return name !== null && isFillingLimit(name) ? withRemedies(message, name) : message;
 }

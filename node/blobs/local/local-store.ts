@@ -112,7 +112,7 @@ export class LocalStore {
         index,
         now,
         recent: this.#recent,
-        capacityBytes: () => Math.min(this.space.bytes, index.bytes + disk.roomNow(layout.folder).free),
+        capacityBytes: () => this.capacityBytes,
         needed: {
           mark: () => this.#hooks.needed.mark(),
           has: (name, size) => this.#hooks.needed.has(name, size),
@@ -183,6 +183,11 @@ export class LocalStore {
     const { needed } = this.#hooks;
     const isKnown = await needed.mark();
     return blobs.map(({ name, size }) => !isKnown || needed.has(name, size));
+  }
+
+  /** The most that the blobs can have now. Other files on the disk may leave less than the space for blobs. */
+  get capacityBytes(): number {
+    return Math.min(this.space.bytes, this.index.bytes + this.disk.roomNow(this.layout.folder).free);
   }
 
   /** Blobs found to be damaged since the start. */

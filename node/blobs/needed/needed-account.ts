@@ -1,5 +1,5 @@
 import { Semaphore } from '../../../src/async/semaphore.ts';
-import { type Need, type NeededPart, type NeededSize, type Precision, USES, USES_OF_JOBS } from './needs.ts';
+import { type Need, type NeededPart, type NeededSize, type Precision, PRECISIONS, USES } from './needs.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { NeededSet, type NeededSetDependencies, type Totals } from './needed-set.ts';
 
@@ -82,9 +82,9 @@ export class NeededAccount {
   /** Reads and marks what is new. @throws Fault as `readFolder` */
   async read(precision: Precision): Promise<void> {
     const { clock } = this.#dependencies;
-    const uses: readonly Need['use'][] = precision === 'jobs' || precision === 'exactJobs' ? USES_OF_JOBS : USES;
+    const { uses, isExact }: { uses: readonly Need['use'][]; isExact: boolean } = PRECISIONS[precision];
     await this.#lock.run(async () => {
-      if (precision === 'jobs' || precision === 'all') {
+      if (!isExact) {
         await this.#readNew(uses);
         if (!this.#mayFit || !this.#isCut() || clock() < this.#cutUntil) return;
       }

@@ -5,6 +5,7 @@ import { toRejection } from '../../../src/base/refusal.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { decodeDirectory } from '../../../src/content/cas/directory.ts';
 import { topLevelOf } from '../../../src/projects/project-settings.ts';
+import type { Fill, KeptContent } from '../../../src/state/admission/limit-uses.ts';
 import { createLru } from '../../platform/lru.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { NeededAccount } from './needed-account.ts';
@@ -109,6 +110,20 @@ export class NeededBlobs {
     });
     const size = account?.size() ?? { bytes: 0, inputs: new Map(), hasTooManyEntries: false };
     return { ...size, share: this.#shareOf(name) };
+  }
+
+  /** Like `measure`, for all projects. Null while the needed blobs are unknown. */
+  async measureAll(precision: Precision): Promise<Omit<KeptContent, 'store'> | null> {
+    if (!this.#isKnown) return null;
+    const shares = new Map<string, Fill>();
+    const inputs = new Map<string, number>();
+    // Accounts that are closed and opened again meanwhile must not prolong the loop.
+    for (const name of Array.from(this.#accounts.keys())) {
+      const size = await this.measure(name, precision);
+      shares.set(name, { used: size.bytes, max: size.share });
+      for (const [project, bytes] of size.inputs) inputs.set(project, bytes);
+    }
+    return { shares, inputs };
   }
 
   /**

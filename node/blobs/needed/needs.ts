@@ -1,3 +1,4 @@
+import { formatSize } from '../../../src/api/wording/format.ts';
 import { type Refusal, refuseOver } from '../../../src/base/refusal.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { NAME_KINDS } from '../../../src/space/kinds.ts';
@@ -8,6 +9,7 @@ import { NAME_KINDS } from '../../../src/space/kinds.ts';
  */
 export const USES = ['names', ...NAME_KINDS, 'inputs', 'outputs'] as const;
 export const USES_OF_JOBS: readonly Need['use'][] = ['inputs', 'outputs'];
+const USES_OF_SHARE: readonly Need['use'][] = ['names', ...USES_OF_JOBS];
 
 /** Content that a project keeps from eviction. */
 export interface Need {
@@ -42,10 +44,18 @@ export type NeededChange =
   | { readonly kind: 'limits'; readonly limits: StorageLimits };
 
 /**
- * `jobs` and `exactJobs` may leave out names, whose trees take long to read. `jobs` and `all` read only what is new, so
- * they may include content that is no longer needed.
+ * What a measurement reads. It may leave out the other uses, because the trees of names take long to read. One that is not
+ * exact reads only what is new, so it may include content that is no longer needed.
  */
-export type Precision = 'jobs' | 'all' | 'exactJobs' | 'exact';
+export const PRECISIONS = {
+  jobs: { uses: USES_OF_JOBS, isExact: false },
+  exactJobs: { uses: USES_OF_JOBS, isExact: true },
+  share: { uses: USES_OF_SHARE, isExact: false },
+  exactShare: { uses: USES_OF_SHARE, isExact: true },
+  all: { uses: USES, isExact: false },
+  exact: { uses: USES, isExact: true },
+} as const;
+export type Precision = keyof typeof PRECISIONS;
 
 /** What a top-level project and all below it keep from giving way. Sizes are in bytes, with one copy of each blob. */
 export interface NeededSize {
@@ -64,11 +74,11 @@ export function keyOfNeed({ project, use, content, digest }: Need): string {
 
 /** @param more the bytes that do not fit into the share of the top-level project */
 export function refuseOverSpace(project: string, { bytes, share }: NeededSize, more: number): Refusal {
-  const kept = `the project ${project} keeps ${bytes} bytes from eviction, and this needs ${more} more`;
+  const kept = `the project ${project} keeps ${formatSize(bytes)} from eviction, and this needs ${formatSize(more)} more`;
   const limit = { name: 'blobSpaceBytes', value: share };
   return refuseOver(
     'storageFull',
     limit,
-    `${kept}; one project may use ${share} bytes of the blob space (--blob-space)`,
+    `${kept}; one project may use ${formatSize(share)} of the blob space (--blob-space)`,
   );
 }

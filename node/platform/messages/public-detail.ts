@@ -1,11 +1,12 @@
 import type { Fault, FaultCode } from '../../../src/base/errors.ts';
+import { withRemedies } from '../../../src/base/limit-guide.ts';
 
 /**
  * Messages of these faults contain paths and internals of the machine. They are only logged, and the client receives
  * this text instead.
  */
 const HIDDEN_DETAIL: Partial<Record<FaultCode, string>> = {
-  diskFull: 'the disk of this node, or its space for blobs (--blob-space), is full',
+  diskFull: withRemedies('the disk of this node, or its space for blobs (--blob-space), is full', 'store'),
   diskFailed: 'the disk of this node failed',
   corrupt: 'this node found damaged data',
 };

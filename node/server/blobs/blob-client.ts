@@ -23,6 +23,7 @@ export interface BlobClient
       BlobHost,
       | 'need'
       | 'measure'
+      | 'measureAll'
       | 'usage'
       | 'setMembers'
       | 'setLevel'

@@ -1,5 +1,6 @@
 import type { Principal } from '../../../src/access/auth.ts';
 import type { Consistency } from '../../../src/api/fields/fields.ts';
+import { formatSize } from '../../../src/api/wording/format.ts';
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
 import { nameKey } from '../../../src/content/content-name.ts';
@@ -165,16 +166,17 @@ export class StorageAdmission implements ProposalGate {
     if (quota !== null) {
       const { project: name, value, bytes } = quota;
       const stored = storageOf(this.#dependencies.replica.state, name).files + inputsIn(now.inputs, name);
-      const what = `the project ${name} stores ${stored} bytes of ${value} in inputs, outputs, caches and images`;
+      const what = `the project ${name} stores ${formatSize(stored)} of ${formatSize(value)} in inputs, outputs, caches and images`;
       return refuseOver(
         'storageFull',
         { name: 'storage', value },
-        `${what}, and this needs ${bytes - stored} more (storage)`,
+        `${what}, and this needs ${formatSize(bytes - stored)} more (storage)`,
       );
     }
     const name = topLevelOf(claim.project);
     if (!isWithinShare(claim, wanted)) return refuseOverSpace(name, now, wanted.bytes - now.bytes);
-    return refuse('storageFull', `the inputs and caches of the project ${name} would have too many files or folders`);
+    const tooMany = `the inputs and caches of the project ${name} would have too many files or folders`;
+    return refuse('storageFull', `${tooMany}; to make room, cancel waiting jobs (\`quorate job cancel ID\`)`);
   }
 }
 

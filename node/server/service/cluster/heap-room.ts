@@ -1,15 +1,18 @@
 import { getHeapStatistics } from 'node:v8';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
+import { withRemedies } from '../../../../src/base/limit-guide.ts';
 import type { Holding, Shares } from '../../../../src/base/shares.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import type { Fill } from '../../../../src/state/admission/limit-uses.ts';
 
 /**
  * V8 collects garbage at the latest when the used memory is halfway between what was live and its limit. So above this
  * value at least 0.7 of the limit is live, and the rest is needed to keep working.
  */
 const FULL = 0.85;
+const LIVE_WHEN_FULL = 2 * FULL - 1;
 /** Up to this value, projects that have few of the jobs may still submit. */
 const FULL_FOR_ALL = 0.9;
 /** With this part of the present jobs as the limit, a project has room while it has less than a quarter of them. */
@@ -27,6 +30,12 @@ export interface HeapUse {
 export function heapShare(): number {
   const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
   return used / Math.max(1, limit - YOUNG_BYTES);
+}
+
+/** The used bytes of the heap with its garbage, and the live bytes from which submissions may be refused. */
+export function heapFill(): Fill {
+  const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
+  return { used, max: Math.floor(Math.max(1, limit - YOUNG_BYTES) * LIVE_WHEN_FULL) };
 }
 
 /** Returns a `heapShare` for frequent callers, which repeats its last value for a moment. */
@@ -60,10 +69,8 @@ export class HeapRoom {
     for (const { node, share } of this.#heaps()) {
       if (share < FULL || (share < FULL_FOR_ALL && specs !== undefined && this.#areFew(specs))) continue;
       const percent = Math.round(share * 100);
-      throw new Fault(
-        'overloaded',
-        `the node ${node} uses ${percent} % of its memory limit: it accepts jobs again when others have ended`,
-      );
+      const full = `the node ${node} uses ${percent} % of its memory limit: it accepts jobs again when others have ended`;
+      throw new Fault('overloaded', withRemedies(full, 'heap'));
     }
   }
 

@@ -1,0 +1,124 @@
+// How full each limit is that fills up with age, and when that is a reason to warn. `apply` does not use this.
+import { type FillingLimit, LIMIT_GUIDE } from '../../base/limit-guide.ts';
+import type { LimitName } from '../../base/limits.ts';
+import { projectAbove } from '../../projects/project-settings.ts';
+import { limitOf } from '../tables/limit-of.ts';
+import type { ClusterState } from '../tables/state.ts';
+import { storageOf } from './quotas.ts';
+
+export interface Fill {
+  readonly used: number;
+  readonly max: number;
+}
+
+export interface LimitUse extends Fill {
+  readonly limit: FillingLimit;
+  /** Null for a limit of the cluster or of a member. */
+  readonly project: string | null;
+}
+
+/** The content that cannot be evicted, in bytes. */
+export interface KeptContent {
+  /** By top-level project, with one copy of each blob. `max` is its share, and infinite if it has none. */
+  readonly shares: ReadonlyMap<string, Fill>;
+  /** The inputs of jobs and schedules, by the projects that have any. */
+  readonly inputs: ReadonlyMap<string, number>;
+  /** The part of all that falls to this member, and its capacity. */
+  readonly store: Fill;
+}
+
+/** What the replicated state does not say. Null: this member does not know it now, and its limits are left out. */
+export interface Measurements {
+  readonly content: KeptContent | null;
+  /** In bytes. */
+  readonly heap: Fill | null;
+  readonly finalJobs: number | null;
+}
+
+/** The part of a limit from which there is a warning. deploy/monitoring/alerts.yml has the same values. */
+const WARNING_PARTS = {
+  refuses: 0.8,
+  /** Nothing is lost below the limit, but records that expire keep a full table slightly below it. */
+  cutsHistory: 0.99,
+} as const;
+
+type CountedLimit = Exclude<FillingLimit & LimitName, 'blobSpaceBytes' | 'finalJobs'>;
+
+const COUNTS: Readonly<Record<CountedLimit, (state: ClusterState) => number>> = {
+  liveJobs: ({ holdings }) => holdings.liveJobs.total,
+  idempotencyKeys: ({ holdings }) => holdings.idempotencyKeys.total,
+  groups: ({ holdings }) => holdings.groups.total,
+  schedules: ({ holdings }) => holdings.schedules.total,
+  secrets: ({ holdings }) => holdings.secrets.total,
+  // The other names give way before they fill these two.
+  contentNames: ({ names }) => names.lasting.contentNames,
+  allContentParts: ({ names }) => names.lasting.allContentParts,
+  runningPipelines: ({ holdings }) => holdings.runningPipelines.total,
+  allPipelineSettingsLength: ({ holdings }) => holdings.allPipelineSettingsLength.total,
+  // The limit applies to both kinds separately.
+  tokens: ({ holdings, joinTokens }) => Math.max(holdings.tokens.total, joinTokens.size),
+  exchangedTokens: ({ holdings }) => holdings.exchangedTokens.total,
+  workers: ({ workerCredentials }) => workerCredentials.size,
+  machines: ({ machines }) => machines.size,
+  hostedRunners: ({ runners }) => runners.values().reduce((sum, { hosted }) => sum + Number(hosted !== undefined), 0),
+  members: ({ nodes }) => nodes.size,
+  pools: ({ pools }) => pools.size,
+  queues: ({ queues }) => queues.size,
+  projects: ({ projects }) => projects.size,
+  gitlabConnections: ({ gitlab }) => gitlab.connections.size,
+  identityProviders: ({ identityProviders }) => identityProviders.size,
+  pipelines: ({ holdings }) => holdings.pipelines.total,
+  pipelineSecretBytes: ({ holdings }) => holdings.pipelineSecretBytes.total,
+  invocations: ({ holdings }) => holdings.invocations.total,
+  recordedTestRuns: ({ holdings }) => holdings.recordedTestRuns.total,
+};
+
+/** The use of all limits that fill up with age. The time grows with the projects and runners, but not with history. */
+export function limitUses(state: ClusterState, { content, heap, finalJobs }: Measurements): readonly LimitUse[] {
+  const uses = (Object.keys(COUNTS) as CountedLimit[]).map((limit): LimitUse => {
+    return { limit, project: null, used: COUNTS[limit](state), max: limitOf(state, limit) };
+  });
+  if (finalJobs !== null)
+    uses.push({ limit: 'finalJobs', project: null, used: finalJobs, max: limitOf(state, 'finalJobs') });
+  if (heap !== null) uses.push({ limit: 'heap', project: null, ...heap });
+  if (content !== null) uses.push({ limit: 'store', project: null, ...content.store });
+  return [...uses, ...shareUses(content?.shares ?? new Map()), ...quotaUses(state, content?.inputs ?? new Map())];
+}
+
+export function needsWarning({ limit, used, max }: LimitUse): boolean {
+  return used >= max * WARNING_PARTS[LIMIT_GUIDE[limit].effect];
+}
+
+/** Sorts the limits with a warning first, and then the fullest. */
+export function byUrgency(a: LimitUse, b: LimitUse): number {
+  return Number(needsWarning(b)) - Number(needsWarning(a)) || usedPart(b) - usedPart(a);
+}
+
+/** A limit of 0 counts as full. */
+export function usedPart({ used, max }: Fill): number {
+  return max === 0 ? 1 : used / max;
+}
+
+function* shareUses(shares: KeptContent['shares']): Generator<LimitUse> {
+  for (const [project, fill] of shares) if (fill.max !== Infinity) yield { limit: 'blobSpaceBytes', project, ...fill };
+}
+
+function* quotaUses(state: ClusterState, ownInputs: KeptContent['inputs']): Generator<LimitUse> {
+  const inputs = withProjectsBelow(ownInputs);
+  for (const [project, { limits }] of state.projects) {
+    const { files, logs } = storageOf(state, project);
+    if (limits.storageBytes !== null)
+      yield { limit: 'storage', project, used: files + (inputs.get(project) ?? 0), max: limits.storageBytes };
+    if (limits.logBytes !== null) yield { limit: 'logs', project, used: logs, max: limits.logBytes };
+  }
+}
+
+function withProjectsBelow(amounts: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
+  const sums = new Map<string, number>();
+  for (const [project, amount] of amounts) {
+    for (let name: string | null = project; name !== null; name = projectAbove(name)) {
+      sums.set(name, (sums.get(name) ?? 0) + amount);
+    }
+  }
+  return sums;
+}
