@@ -112,6 +112,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   #listening: BlobNetwork | null = null;
   #results: Promise<ResultTable> | null = null;
   #actionCache: Results | null = null;
+  #hasChecksums = false;
   #keys: NetworkKeys;
   #releaseNames: ReleaseNames = async () => false;
 
@@ -119,6 +120,8 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   static async open(options: BlobHostOptions, logger: Logger, network: StartNetwork = startNetwork): Promise<BlobHost> {
     const limits = { ...BLOB_LIMITS, ...options.limits };
     const local = await openLocalStore(options.folder, { capacityBytes: options.capacityBytes, limits });
+    if (local.index.damage !== null)
+      logger.warn({ err: local.index.damage }, 'the blob index was damaged and is rebuilt');
     const host = new BlobHost(local, { options, limits, network }, logger);
     await host.#replication.resumeLeaving();
     host.#trees = await DiskJobTrees.open(host.#treeBlobs(), { ...options.trees, outputBytes: options.capacityBytes });
@@ -378,6 +381,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
 
   /** @param level of the cluster, once the data folder is prepared for it */
   async setLevel(level: number): Promise<void> {
+    this.#hasChecksums = levelHas(level, 'valueChecksums');
     if (!levelHas(level, 'packs')) return;
     this.#local.allowPacks();
     this.#replication.peers.allowBatches();
@@ -482,8 +486,10 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   #openResults(): Promise<ResultTable> {
     const { results: max, resultBytes: maxBytes, touchEveryMs } = this.#limits;
     const location = join(this.#options.folder, 'results');
-    const onLost = (err: unknown): void => this.#logger.warn({ err }, 'results of actions could not be written');
-    return (this.#results ??= ResultTable.open(location, { max, maxBytes, touchEveryMs, now: Date.now, onLost }));
+    const onLost = (err: unknown): void =>
+      this.#logger.warn({ err }, 'results of actions were lost, so they will run again');
+    const options = { max, maxBytes, touchEveryMs, now: Date.now, hasChecksums: () => this.#hasChecksums, onLost };
+    return (this.#results ??= ResultTable.open(location, options));
   }
 
   async *#openStream(
