@@ -101,6 +101,13 @@ export const AREAS: readonly Area[] = [
     detail: async () => (await import('../pages/settings/queues.tsx')).QueuePage,
   },
   {
+    path: 'storage',
+    title: 'Storage',
+    heading: 'Capacity',
+    scope: 'jobs:read',
+    list: async () => (await import('../pages/settings/storage.tsx')).StoragePage,
+  },
+  {
     path: 'members',
     title: 'Members',
     heading: 'Capacity',

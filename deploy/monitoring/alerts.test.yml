@@ -146,9 +146,112 @@ tests:
     interval: 1m
     input_series:
       - { series: 'quorate_node_warnings{job="quorate",instance="a",code="isolationMissing"}', values: 1x5 0x55 }
+      - { series: 'quorate_node_warnings{job="quorate",instance="a",code="limitNearlyFull"}', values: 1x60 }
     alert_rule_test:
       - alertname: QuorateNodeWarning
         eval_time: 40m
+        exp_alerts: []
+  - name: QuorateLimitNearlyFull fires
+    interval: 1m
+    input_series:
+      - series: 'quorate_limit_used{job="quorate",instance="a",limit="store",effect="refuses"}'
+        values: 80x90
+      - series: 'quorate_limit_max{job="quorate",instance="a",limit="store",effect="refuses"}'
+        values: 100x90
+      - series: 'quorate_limit_used{job="quorate",instance="b",limit="store",effect="refuses"}'
+        values: 90x90
+      - series: 'quorate_limit_max{job="quorate",instance="b",limit="store",effect="refuses"}'
+        values: 100x90
+    alert_rule_test:
+      - alertname: QuorateLimitNearlyFull
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: { job: quorate, severity: warning, limit: store }
+            exp_annotations:
+              summary: 'The cluster or a member has used 80 % of the limit store.'
+              runbook: operations/monitoring.md#quoratelimitnearlyfull
+  - name: QuorateLimitNearlyFull does not fire
+    interval: 1m
+    input_series:
+      - series: 'quorate_limit_used{job="quorate",instance="a",limit="store",effect="refuses"}'
+        values: 79x90
+      - series: 'quorate_limit_max{job="quorate",instance="a",limit="store",effect="refuses"}'
+        values: 100x90
+      - series: 'quorate_limit_used{job="quorate",instance="a",limit="pipelines",effect="cutsHistory"}'
+        values: 100x90
+      - series: 'quorate_limit_max{job="quorate",instance="a",limit="pipelines",effect="cutsHistory"}'
+        values: 100x90
+      - series: 'quorate_limit_used{job="quorate",instance="a",limit="logs",effect="refuses",project="shop"}'
+        values: 100x90
+      - series: 'quorate_limit_max{job="quorate",instance="a",limit="logs",effect="refuses",project="shop"}'
+        values: 100x90
+    alert_rule_test:
+      - alertname: QuorateLimitNearlyFull
+        eval_time: 80m
+        exp_alerts: []
+  - name: QuorateProjectNearlyFull fires
+    interval: 1m
+    input_series:
+      - series: 'quorate_limit_used{job="quorate",instance="a",limit="logs",effect="refuses",project="shop"}'
+        values: 80x90
+      - series: 'quorate_limit_max{job="quorate",instance="a",limit="logs",effect="refuses",project="shop"}'
+        values: 100x90
+      - series: 'quorate_limit_used{job="quorate",instance="b",limit="logs",effect="refuses",project="shop"}'
+        values: 80x90
+      - series: 'quorate_limit_max{job="quorate",instance="b",limit="logs",effect="refuses",project="shop"}'
+        values: 100x90
+    alert_rule_test:
+      - alertname: QuorateProjectNearlyFull
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: { job: quorate, severity: warning, limit: logs, project: shop }
+            exp_annotations:
+              summary: 'shop has used 80 % of its limit logs.'
+              runbook: operations/monitoring.md#quorateprojectnearlyfull
+  - name: QuorateProjectNearlyFull does not fire
+    interval: 1m
+    input_series:
+      - series: 'quorate_limit_used{job="quorate",instance="a",limit="logs",effect="refuses",project="shop"}'
+        values: 79x75 90x14
+      - series: 'quorate_limit_max{job="quorate",instance="a",limit="logs",effect="refuses",project="shop"}'
+        values: 100x90
+      - series: 'quorate_limit_used{job="quorate",instance="a",limit="store",effect="refuses"}'
+        values: 90x90
+      - series: 'quorate_limit_max{job="quorate",instance="a",limit="store",effect="refuses"}'
+        values: 100x90
+    alert_rule_test:
+      - alertname: QuorateProjectNearlyFull
+        eval_time: 80m
+        exp_alerts: []
+  - name: QuorateHistoryCut fires
+    interval: 1m
+    input_series:
+      - series: 'quorate_limit_used{job="quorate",instance="a",limit="pipelines",effect="cutsHistory"}'
+        values: 100x90
+      - series: 'quorate_limit_max{job="quorate",instance="a",limit="pipelines",effect="cutsHistory"}'
+        values: 100x90
+    alert_rule_test:
+      - alertname: QuorateHistoryCut
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: { job: quorate, severity: warning, limit: pipelines }
+            exp_annotations:
+              summary: 'History is removed before its time, because the limit pipelines is reached.'
+              runbook: operations/monitoring.md#quoratehistorycut
+  - name: QuorateHistoryCut does not fire
+    interval: 1m
+    input_series:
+      - series: 'quorate_limit_used{job="quorate",instance="a",limit="pipelines",effect="cutsHistory"}'
+        values: 95x90
+      - series: 'quorate_limit_max{job="quorate",instance="a",limit="pipelines",effect="cutsHistory"}'
+        values: 100x90
+      - series: 'quorate_limit_used{job="quorate",instance="a",limit="store",effect="refuses"}'
+        values: 100x90
+      - series: 'quorate_limit_max{job="quorate",instance="a",limit="store",effect="refuses"}'
+        values: 100x90
+    alert_rule_test:
+      - alertname: QuorateHistoryCut
+        eval_time: 80m
         exp_alerts: []
   - name: QuorateDiskNearlyFull fires
     interval: 1m

@@ -38,12 +38,34 @@ groups:
           summary: 'The cluster reports {{ $labels.code }}.'
           runbook: operations/monitoring.md#quorateclusterwarning
       - alert: QuorateNodeWarning
-        expr: quorate_node_warnings > 0
+        # The warnings about limits have their own alerts.
+        expr: quorate_node_warnings{code!~"limitNearlyFull|projectNearlyFull|historyCut"} > 0
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} reports {{ $labels.code }}.'
           runbook: operations/monitoring.md#quoratenodewarning
+      - alert: QuorateLimitNearlyFull
+        expr: count by (job, limit) (quorate_limit_used{effect="refuses",project=""} >= 0.8 * quorate_limit_max) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The cluster or a member has used 80 % of the limit {{ $labels.limit }}.'
+          runbook: operations/monitoring.md#quoratelimitnearlyfull
+      - alert: QuorateProjectNearlyFull
+        expr: count by (job, limit, project) (quorate_limit_used{project!=""} >= 0.8 * quorate_limit_max) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.project }} has used 80 % of its limit {{ $labels.limit }}.'
+          runbook: operations/monitoring.md#quorateprojectnearlyfull
+      - alert: QuorateHistoryCut
+        expr: count by (job, limit) (quorate_limit_used{effect="cutsHistory"} >= 0.99 * quorate_limit_max) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'History is removed before its time, because the limit {{ $labels.limit }} is reached.'
+          runbook: operations/monitoring.md#quoratehistorycut
       - alert: QuorateDiskNearlyFull
         expr: quorate_disk_free_bytes / quorate_disk_size_bytes < 0.1 and quorate_disk_free_bytes < 20e9
         for: 5m

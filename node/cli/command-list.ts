@@ -11,7 +11,7 @@ import {
 import { BACKUP } from './commands/backups/backup-commands.ts';
 import { BUILD, BUILDS } from './commands/builds/build-commands.ts';
 import { CLUSTER, DRAIN, RUNNERS, UNDRAIN } from './commands/cluster/cluster-commands.ts';
-import { BLOB, CACHE } from './commands/content/content-commands.ts';
+import { BLOB, CACHE, STORAGE } from './commands/content/content-commands.ts';
 import { DOCTOR } from './commands/doctor/doctor-commands.ts';
 import {
   BATCH,
@@ -110,6 +110,7 @@ export const MORE_COMMANDS: Sections = {
     withAction(SECRET, () => import('./commands/access/secrets.ts')),
     withAction(CACHE, () => import('./commands/content/caches.ts')),
     withAction(BLOB, () => import('./commands/content/blob.ts')),
+    withAction(STORAGE, () => import('./commands/content/storage.ts')),
   ],
   Machines: [
     withAction(UP, () => import('./commands/node/up.ts')),

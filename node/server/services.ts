@@ -48,7 +48,7 @@ import { TokenRecovery } from './service/access/token-recovery.ts';
 import { CapacityView } from './service/cluster/capacity.ts';
 import { ClusterService } from './service/cluster/cluster-service.ts';
 import { memberPicture } from './service/cluster/cluster-view.ts';
-import { HeapRoom } from './service/cluster/heap-room.ts';
+import { heapFill, HeapRoom } from './service/cluster/heap-room.ts';
 import { MEMBER_SERVICE_TIMES, MemberService } from './service/cluster/member-service.ts';
 import { QuorumWatch } from './service/cluster/quorum-watch.ts';
 import { registerStateMetrics } from './service/cluster/state-metrics.ts';
@@ -67,6 +67,9 @@ import { Submitter } from './service/jobs/submitter.ts';
 import { LoadFiles } from './service/load/load-files.ts';
 import { LoadHistory } from './service/load/load-history.ts';
 import { LogService } from './service/logs/log-service.ts';
+import { registerLimitMetrics } from './service/storage/limit-metrics.ts';
+import { LimitWatch } from './service/storage/limit-watch.ts';
+import { StorageService } from './service/storage/storage-service.ts';
 import type { Tracer } from './traces/tracer.ts';
 import { WorkerAttempts } from './workers/worker-attempts.ts';
 
@@ -76,7 +79,7 @@ export interface Services extends Components {
 }
 
 /** What the services of the `Core` are built from. */
-interface Components extends Stores, Coordination, Credentials, Execution {
+interface Components extends Stores, Coordination, Credentials, Execution, Limits {
   readonly observers: Observers;
   readonly membership: Membership;
   readonly pools: Pools;
@@ -87,6 +90,7 @@ interface Components extends Stores, Coordination, Credentials, Execution {
 type Observers = ReturnType<typeof createObservers>;
 type Stores = Awaited<ReturnType<typeof openStores>>;
 type Coordination = ReturnType<typeof createCoordination>;
+type Limits = ReturnType<typeof watchLimits>;
 type Credentials = ReturnType<typeof createCredentials>;
 type Execution = ReturnType<typeof createExecution>;
 
@@ -109,11 +113,22 @@ export async function createServices(context: Context, shutdown: AsyncDisposable
   const membership = new Membership({ self, replica, network, logger }, context.introduced);
   const stores = await openStores(context, membership, shutdown);
   const coordination = createCoordination(context, { ...stores, membership, observers });
+  const limits = watchLimits(context, { ...stores, ...coordination });
   const credentials = createCredentials(context);
   const execution = createExecution(context, { ...stores, ...coordination, ...credentials });
   const pools = openPools(context, credentials.sealer);
   const tracer = await openTracer(context, shutdown);
-  const components = { observers, membership, ...stores, ...coordination, ...credentials, ...execution, pools, tracer };
+  const components = {
+    observers,
+    membership,
+    ...stores,
+    ...coordination,
+    ...limits,
+    ...credentials,
+    ...execution,
+    pools,
+    tracer,
+  };
   const services = { ...components, core: createCore(context, components) };
 
   registerStateMetrics(context.registry, () => replica.state);
@@ -223,6 +238,18 @@ function createCoordination(
   };
 }
 
+/** How full the limits are, and what uses the space. */
+function watchLimits(
+  { self, replica, network, registry, warnings, logger }: Context,
+  { blobs, duties }: Stores & Coordination,
+) {
+  const clock = (): number => performance.now();
+  const finalJobs = (): number | null => duties.finalJobs();
+  const limits = new LimitWatch({ replica, blobs, heap: heapFill, finalJobs, warnings, logger, clock });
+  registerLimitMetrics(registry, () => limits.uses);
+  return { limits, storageUse: new StorageService({ self, replica, network, blobs, limits, clock }) };
+}
+
 function createCredentials(context: Context) {
   const { replica, founding, network, logger } = context;
   const jobTokens = new JobTokens(issuingKeys(context, replica));
@@ -286,6 +313,7 @@ function createCore(context: Context, components: Components): Core {
     exec: new ExecService({ self, replica, jobs, network, here: execHere, workers: workerAttempts, access }),
     events: feed,
     storage: components.storage,
+    storageUse: components.storageUse,
     cluster: createClusterService(context, components),
     hosted: components.hosted,
 
@@ -320,10 +348,10 @@ function createClusterService(
 }
 
 function startPeriodicWork(context: Context, services: Services, shutdown: AsyncDisposableStack): void {
-  const { logs, clocks, search, removal, contact, membership, duties, access } = services;
+  const { logs, clocks, search, removal, contact, membership, duties, access, limits } = services;
   const { capacity, feed, audit, load } = services.observers;
   const quorum = createQuorumWatch(context, duties);
-  const timed = [logs.pushed, capacity, clocks, search, logs.mirror, removal, quorum, contact];
+  const timed = [logs.pushed, capacity, clocks, search, logs.mirror, removal, quorum, contact, limits];
   for (const part of timed) part.start();
   shutdown.defer(() => {
     for (const part of [...timed, membership, duties, feed, audit]) part.stop();

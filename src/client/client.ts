@@ -13,6 +13,7 @@ import { NamesClient } from './resources/names-client.ts';
 import { PipelinesClient } from './resources/pipelines-client.ts';
 import { InvocationsClient, TestRunsClient } from './resources/result-clients.ts';
 import { ProjectsClient, QueuesClient, SchedulesClient } from './resources/scheduling-clients.ts';
+import { StorageClient } from './resources/storage-client.ts';
 
 export interface ClientOptions extends Omit<TransportOptions, 'urls'> {
   /**
@@ -57,6 +58,7 @@ export class QuorateClient {
   readonly testRuns: TestRunsClient;
   readonly blobs: BlobsClient;
   readonly names: NamesClient;
+  readonly storage: StorageClient;
   readonly audit: AuditClient;
   readonly jobTree: JobTreeClient;
   readonly #calls: Calls;
@@ -92,6 +94,7 @@ export class QuorateClient {
     this.testRuns = new TestRunsClient(calls);
     this.blobs = new BlobsClient(calls);
     this.names = new NamesClient(calls);
+    this.storage = new StorageClient(calls);
     this.audit = new AuditClient(calls, { silentMs });
     this.jobTree = new JobTreeClient(this);
   }

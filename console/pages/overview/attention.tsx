@@ -11,6 +11,7 @@ import type { Situation } from './use-situation.ts';
 const LONG_WAIT_MS = 5 * 60_000;
 const RECENT_MS = 24 * 60 * 60_000;
 const SHOWN = 8;
+const LIMIT_CODES = new Set(['limitNearlyFull', 'projectNearlyFull', 'historyCut']);
 
 interface Concern {
   readonly tone: 'bad' | 'warn';
@@ -23,7 +24,7 @@ interface Concern {
 
 /** The worst first. */
 export function concernsOf(situation: Situation, now: number): readonly Concern[] {
-  const all = [...ofMembers(situation), ...ofMachines(situation), ...ofWork(situation, now)];
+  const all = [...ofMembers(situation), ...ofMachines(situation), ...ofStorage(situation), ...ofWork(situation, now)];
   return all.toSorted((a, b) => Number(b.tone === 'bad') - Number(a.tone === 'bad'));
 }
 
@@ -42,7 +43,8 @@ function* ofMembers({ cluster }: Situation): Generator<Concern> {
     if (health !== 'unreachable' || isNamed) continue;
     yield { tone: 'bad', subject: subjectOf(id), text: 'is unreachable', href, isOfCluster: true };
   }
-  for (const [text, alike] of Map.groupBy(cluster.nodeWarnings ?? [], ({ detail }) => detail)) {
+  const ofNodes = (cluster.nodeWarnings ?? []).filter(({ code }) => !LIMIT_CODES.has(code));
+  for (const [text, alike] of Map.groupBy(ofNodes, ({ detail }) => detail)) {
     const member = alike[0]?.code === 'noMachineForTeams' ? null : (alike[0]?.member ?? null);
     const subject = alike.length === 1 ? subjectOf(member) : formatQuantity(alike.length, 'member');
     yield { tone: 'warn', subject, text, href };
@@ -67,6 +69,20 @@ function* ofMachines({ load: { runners }, pools }: Situation): Generator<Concern
     const text = problem?.message ?? mismatch;
     if (text !== null)
       yield { tone: 'bad', subject: `Pool ${name}`, text, href: pathTo(['pools', name]), isOfCluster: true };
+  }
+}
+
+/** The status does not name projects, so their limits come from another source. */
+function* ofStorage({ cluster, fullLimits }: Situation): Generator<Concern> {
+  const warnings = (cluster?.nodeWarnings ?? []).filter(
+    ({ code }) => LIMIT_CODES.has(code) && code !== 'projectNearlyFull',
+  );
+  for (const { member, detail } of warnings) {
+    yield { tone: 'warn', subject: 'Storage', text: `at ${shortId(member)}: ${detail}`, href: pathTo(['storage']) };
+  }
+  for (const { project, percent, what } of fullLimits) {
+    const text = `has used ${percent} % of its limit on ${what}`;
+    yield { tone: 'warn', subject: `Project ${project}`, text, href: pathTo(['storage'], { project }) };
   }
 }
 

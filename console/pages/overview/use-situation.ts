@@ -2,6 +2,7 @@ import type { ClusterView } from '../../../src/api/views/cluster-view.ts';
 import type { LoadView } from '../../../src/api/views/load-view.ts';
 import type { PipelineView } from '../../../src/api/views/pipeline-view.ts';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
+import type { LimitUseView } from '../../../src/api/views/storage-view.ts';
 import { client } from '../../api/client.ts';
 import { type Query, useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
@@ -20,6 +21,8 @@ export interface Situation {
   readonly cluster: ClusterView | null;
   readonly pools: readonly PoolView[];
   readonly pipelines: readonly PipelineView[];
+  /** The limits that projects have nearly used up. */
+  readonly fullLimits: readonly LimitUseView[];
   readonly hasJobs: boolean;
 }
 
@@ -39,9 +42,17 @@ export function useSituation(): Query<Situation> {
     (signal) => client.call('GET /v1/pipelines', { query: { limit: PIPELINES, consistency }, signal }),
     { on: ({ kind }) => kind === 'pipeline' },
   );
+  // A member of an earlier version does not have this endpoint, so its error is not shown.
+  const storage = useQuery(
+    [],
+    (signal) => client.call('GET /v1/storage/warnings', { query: { consistency }, signal }),
+    {
+      everyMs: REFRESH_MS,
+    },
+  );
   const error = jobs.error ?? cluster.error ?? pools.error ?? pipelines.error;
   if (!jobs.value || !pools.value || !pipelines.value) return { value: undefined, error };
-  const lists = { pools: pools.value.items, pipelines: pipelines.value.items };
+  const lists = { pools: pools.value.items, pipelines: pipelines.value.items, fullLimits: storage.value?.limits ?? [] };
   return { value: { ...jobs.value, ...lists, cluster: cluster.value ?? null }, error };
 }
 

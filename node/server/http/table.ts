@@ -22,6 +22,7 @@ import { outputRoutes } from './routes/outputs.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
 import { type SessionDependencies, sessionRoutes } from './routes/sessions.ts';
 import { projectRoutes, stateRoute } from './routes/state-route.ts';
+import { storageRoutes } from './routes/storage.ts';
 import { testRunRoutes } from './routes/test-runs.ts';
 import { tokenRoutes } from './routes/tokens.ts';
 
@@ -74,6 +75,7 @@ function handledRoutes(dependencies: TableDependencies): readonly Route[] {
     ...outputRoutes(core, blobs),
     ...blobRoutes(blobs),
     ...nameRoutes(dependencies),
+    ...storageRoutes(core),
     ...healthRoutes(dependencies),
   ];
 }

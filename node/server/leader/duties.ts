@@ -107,6 +107,11 @@ export class LeaderDuties {
     return { ...report, upgradeInMs: this.upgrader.dueInMs, stateDifference: this.#comparer.difference };
   }
 
+  /** As `Purger.kept`. */
+  finalJobs(): number | null {
+    return this.#purger.kept;
+  }
+
   configurationChanged(): void {
     if (this.#timer !== null) void this.#voters.review();
   }

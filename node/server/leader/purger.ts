@@ -63,6 +63,11 @@ export class Purger {
     this.#options = options;
   }
 
+  /** The number of final jobs. Null: this node is not the leader, or has not counted them yet. */
+  get kept(): number | null {
+    return this.#tenure?.kept ?? null;
+  }
+
   start(): void {
     if (this.#tenure !== null) return;
     this.#tenure = { kept: null, countedAt: 0, surplus: null, state: 'waiting', wakeAt: Infinity, timer: null };

@@ -27,6 +27,7 @@ import * as runners from './runners.ts';
 import * as schedules from './schedules.ts';
 import * as secrets from './secrets.ts';
 import * as sessions from './sessions.ts';
+import * as storage from './storage.ts';
 import * as testRuns from './test-runs.ts';
 import * as tokens from './tokens.ts';
 
@@ -59,6 +60,7 @@ const FILES = [
   outputs,
   blobs,
   names,
+  storage,
   health,
 ] as const;
 type ExportsOf<File> = File extends unknown ? File[keyof File] : never;

@@ -84,6 +84,32 @@ describe('three nodes', () => {
     expect(other.json<{ code: string }>().code).toBe('idempotencyConflict');
   });
 
+  it('warn of a project near its limit, show what it stores on all of them, and say what frees it', async () => {
+    const [follower] = await cluster().followers();
+    const env = {
+      QUORATE_URL: `http://${(await follower!.requireFile()).http}`,
+      QUORATE_TOKEN: await cluster().adminToken(),
+    };
+    const quorate = (line: string) => runQuorate(line.split(' '), { env });
+    const client = await cluster().client(follower!);
+    const project = 'verbose';
+    await client.projects.set(project, { limits: { logs: '10KiB' } });
+    onTestFinished(async () => void (await client.projects.delete(project)));
+    const job = await client.jobs.submit({ project, command: ['sh', '-c', 'head -c 11000 /dev/urandom'] });
+    await client.jobs.wait(job.id);
+
+    await waitUntil('a count of every member', async () => {
+      const { uncountedMembers, projects } = await client.storage.get({ project });
+      return uncountedMembers === 0 && projects[0]?.kinds['logs'] !== undefined ? true : null;
+    });
+    expect((await quorate('storage show')).stdout).toMatch(/^logs +verbose +10\.7KiB +10KiB +107% /m);
+    const { nodeWarnings = [] } = await client.cluster.get();
+    expect(nodeWarnings.filter(({ code }) => code === 'projectNearlyFull')).toHaveLength(1);
+    expect((await quorate(`submit --project ${project} -- true`)).stderr).toContain('`quorate job delete ID`');
+    await quorate(`job delete ${job.id}`);
+    expect(await quorate(`submit --project ${project} -- true`)).toMatchObject({ code: 0 });
+  });
+
   describe('a command in a job on another machine', () => {
     async function runningJob() {
       const [first, second] = cluster().nodes;

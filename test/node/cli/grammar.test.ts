@@ -4,6 +4,7 @@ import { COMMANDS } from '../../../node/cli/command-list.ts';
 import { selectCommand } from '../../../node/cli/flags/select-command.ts';
 import { runCommand } from '../../../node/cli/run-program.ts';
 import { Output } from '../../../node/cli/terminal/output.ts';
+import { LIMIT_GUIDE } from '../../../src/base/limit-guide.ts';
 import { answerProblem } from '../../support/command-line/fake-api.ts';
 import { useCommandLine } from './use-command-line.ts';
 
@@ -88,6 +89,15 @@ it.each([
   ['help job run reboot', 'job run --help'],
 ])('%s is parsed as %s', (typed, parsed) => {
   expect(selectCommand(declarations, typed.split(' '))).toMatchObject({ args: parsed.split(' ') });
+});
+
+const remedies = new Set(Object.values(LIMIT_GUIDE).flatMap((guide) => guide.remedies.map(({ command }) => command)));
+
+it.each([...remedies])('the remedy %s names a command and flags that exist', async (command) => {
+  const [path = ''] = /(?<=quorate )[a-z][a-z-]*( [a-z]+)?/.exec(command) ?? [];
+  const { stdout } = await quorate(`${path} --help`);
+  expect(stdout).toContain(`Usage: quorate ${path} `);
+  for (const flag of command.match(/(?<= )--[a-z-]+/g) ?? []) expect(stdout).toContain(`${flag} `);
 });
 
 it('the help names every command within 40 lines of 80 columns', async () => {

@@ -209,6 +209,7 @@ const CASES: Readonly<Record<string, Case>> = {
   'cache put': { args: ['deps', 'FOLDER'], answer: cached, printed: [CACHE] },
   'cache get': { args: ['deps', '-o', 'FOLDER/out'], answer: cached, printed: [CACHE] },
   'cache list': listed(CACHE),
+  'storage show': changed({ bytes: 0, keptBytes: 0, projects: [], uncountedMembers: 0, members: [], limits: [] }),
   'cache delete': {
     args: ['deps'],
     answer: (_request, response) => response.writeHead(204).end(),

@@ -107,6 +107,7 @@ describe('the commands', () => {
           'blob put',
           'blob get',
           'blob show',
+          'storage show',
           'completion',
           'version',
         ],

@@ -14,6 +14,7 @@ import type { Replica } from '../../../node/server/replica/replica.ts';
 import { QuorumWatch } from '../../../node/server/service/cluster/quorum-watch.ts';
 import { registerStateMetrics } from '../../../node/server/service/cluster/state-metrics.ts';
 import { JobMetrics } from '../../../node/server/service/jobs/job-metrics.ts';
+import { registerLimitMetrics } from '../../../node/server/service/storage/limit-metrics.ts';
 import type { LogStore } from '../../../node/server/storage/ports.ts';
 import { createSpanCounter } from '../../../node/server/traces/span-queue.ts';
 import { GatewayMetrics } from '../../../node/server/workers/gateway-metrics.ts';
@@ -61,6 +62,7 @@ export function registeredMetrics(): readonly Metric[] {
   registerBlobMetrics(registry, { figures: notCollected });
   registerLogMetrics(registry, []);
   registerStateMetrics(registry, notCollected);
+  registerLimitMetrics(registry, notCollected);
   registerNodeMetrics(registry, { warnings: { list: notCollected }, room: notCollected });
   createSupervisorMetrics(registry);
   createHttpMetrics(registry, {

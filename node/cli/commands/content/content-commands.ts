@@ -59,3 +59,15 @@ Prints the key that was found.
     },
   },
 });
+
+export const STORAGE = defineCommand({
+  name: 'storage',
+  description: 'show what uses the space of the cluster, and how full its limits are',
+  subcommands: {
+    show: {
+      description: 'show the stored content by project and kind, the shares of projects, and the fullest limits',
+      isDefault: true,
+      flags: { '--project <NAME>': 'show only this project and those below it' },
+    },
+  },
+});

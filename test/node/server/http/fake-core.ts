@@ -124,6 +124,11 @@ export class FakeCore implements Core {
 
   readonly storage: Mutable<Core['storage']> = { inputsOf: async (projects) => projects.map(() => 0) };
 
+  readonly storageUse: Mutable<Core['storageUse']> = {
+    view: async () => ({ bytes: 0, keptBytes: 0, projects: [], uncountedMembers: 0, members: [], limits: [] }),
+    warnings: () => ({ limits: [] }),
+  };
+
   readonly rates: Mutable<Core['rates']> = {
     /** The fake has jobs of the project `default` only. */
     count: (): void => {},

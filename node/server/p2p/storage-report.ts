@@ -1,0 +1,23 @@
+import { z } from 'zod';
+import { count, text } from '../../platform/messages/declarations.ts';
+
+/** A member reports only the largest parts of its store. */
+export const REPORTED_PARTS_MAX = 10_000;
+
+/** What only a member itself knows about its space and limits. A later version may add kinds and limits. */
+export const storageReport = z.object({
+  /** As `SpaceUsage`. Null: its count has not ended. */
+  usage: z
+    .object({
+      capacityBytes: count,
+      bytes: count,
+      countedAt: count,
+      parts: z
+        .array(z.object({ project: text, kind: text, bytes: count }))
+        .max(REPORTED_PARTS_MAX)
+        .readonly(),
+    })
+    .nullable(),
+  limits: z.array(z.object({ limit: text, used: count, max: count })).readonly(),
+});
+export type StorageReport = z.output<typeof storageReport>;

@@ -1,0 +1,118 @@
+import { allows, allowsIn, type Rights } from '../../../../src/access/grants.ts';
+import {
+  type LimitUseView,
+  type StorageMemberView,
+  type StorageProjectView,
+  type StorageView,
+  toLimitUseView,
+} from '../../../../src/api/views/storage-view.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import { isFillingLimit } from '../../../../src/base/limit-guide.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { NO_PROJECT } from '../../../../src/base/shares.ts';
+import { isInProject } from '../../../../src/projects/project-settings.ts';
+import type { UsageKind } from '../../../../src/space/kinds.ts';
+import { byUrgency, type LimitUse } from '../../../../src/state/admission/limit-uses.ts';
+import type { StorageReport } from '../../p2p/storage-report.ts';
+
+const KEPT_KINDS: readonly string[] = ['work', 'lasting'] satisfies UsageKind[];
+
+type Part = NonNullable<StorageReport['usage']>['parts'][number];
+
+export interface MemberAnswer {
+  readonly id: NodeId;
+  readonly report: StorageReport | 'noAnswer' | 'tooOld';
+}
+
+export interface StorageSources {
+  readonly self: NodeId;
+  /** Those that this member knows. */
+  readonly uses: readonly LimitUse[];
+  readonly answers: readonly MemberAnswer[];
+}
+
+/** What a caller has asked for and may see. */
+export interface Selection {
+  /** Whether that includes the members, and the limits that are not those of a project. */
+  readonly hasCluster: boolean;
+  hasContentOf(project: string): boolean;
+  hasLimitsOf(project: string): boolean;
+}
+
+/** @throws Rejection `forbidden` if the caller may see neither the project nor those below it */
+export function selectionFor(rights: Rights, wanted?: string): Selection {
+  const sees = (project: string): boolean => allowsIn(rights, 'jobs:read', project);
+  if (wanted === undefined)
+    return { hasCluster: allows(rights.scopes, 'cluster:read'), hasContentOf: sees, hasLimitsOf: sees };
+  if (!sees(wanted) && !sees(`${wanted}/`))
+    throw new Rejection('forbidden', 'this needs the scope jobs:read in that project');
+  return {
+    hasCluster: false,
+    hasContentOf: (project) => sees(project) && isInProject(project, wanted),
+    // The limits of the projects above it apply to it too.
+    hasLimitsOf: (project) => sees(project) && (isInProject(project, wanted) || isInProject(wanted, project)),
+  };
+}
+
+/** Adds what the members have counted. Nothing is guessed for those that have not. */
+export function describeStorage(sources: StorageSources, selection: Selection): StorageView {
+  const members = sources.answers.map(toMemberView);
+  const parts = sources.answers
+    .flatMap(({ report }) => (typeof report === 'string' ? [] : (report.usage?.parts ?? [])))
+    .filter(({ project }) => selection.hasContentOf(project));
+  const projects = Array.from(
+    Map.groupBy(parts, ({ project }) => project),
+    ([project, own]) => toProjectView(project, own),
+  );
+  return {
+    bytes: bytesOf(parts),
+    keptBytes: keptBytesOf(parts),
+    projects: projects.sort((a, b) => b.bytes - a.bytes).slice(0, LIMITS.listMax),
+    uncountedMembers: members.filter(({ usage }) => usage === null).length,
+    members: selection.hasCluster ? members : [],
+    limits: describeLimits(sources, selection),
+  };
+}
+
+export function describeLimits({ self, uses, answers }: StorageSources, selection: Selection): LimitUseView[] {
+  const ofOthers = answers.filter(({ id }) => id !== self).flatMap(reportedUses);
+  return [...uses.map((use) => ({ ...use, member: self })), ...ofOthers]
+    .filter(({ project }) => (project === null ? selection.hasCluster : selection.hasLimitsOf(project)))
+    .sort(byUrgency)
+    .slice(0, LIMITS.listMax)
+    .map((use) => toLimitUseView(use, use.member));
+}
+
+function reportedUses({ id, report }: MemberAnswer): readonly (LimitUse & { readonly member: NodeId })[] {
+  if (typeof report === 'string') return [];
+  return report.limits.flatMap(({ limit, ...fill }) =>
+    isFillingLimit(limit) ? [{ limit, project: null, member: id, ...fill }] : [],
+  );
+}
+
+function toMemberView({ id, report }: MemberAnswer): StorageMemberView {
+  if (typeof report === 'string') return { id, state: report, usage: null };
+  if (report.usage === null) return { id, state: 'counting', usage: null };
+  const { capacityBytes, bytes, parts, countedAt } = report.usage;
+  const usage = { capacityBytes, bytes, keptBytes: keptBytesOf(parts), countedAt: new Date(countedAt).toISOString() };
+  return { id, state: 'counted', usage };
+}
+
+function toProjectView(project: string, parts: readonly Part[]): StorageProjectView {
+  const byKind = Map.groupBy(parts, ({ kind }) => kind);
+  return {
+    project: project === NO_PROJECT ? null : project,
+    bytes: bytesOf(parts),
+    keptBytes: keptBytesOf(parts),
+    kinds: Object.fromEntries(Array.from(byKind, ([kind, own]) => [kind, bytesOf(own)])),
+  };
+}
+
+function bytesOf(parts: readonly Part[]): number {
+  return parts.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+function keptBytesOf(parts: readonly Part[]): number {
+  return bytesOf(parts.filter(({ kind }) => KEPT_KINDS.includes(kind)));
+}

@@ -1,0 +1,117 @@
+import type { Logger } from 'pino';
+import {
+  type Fill,
+  type KeptContent,
+  type LimitUse,
+  limitUses,
+  needsWarning,
+} from '../../../../src/state/admission/limit-uses.ts';
+import { CostlyResult } from '../../../platform/costly-result.ts';
+import { every, type Repeating } from '../../../platform/every.ts';
+import type { NodeWarnings } from '../../../platform/node-warnings.ts';
+import type { BlobClient } from '../../blobs/blob-client.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { limitWarnings } from './limit-warnings.ts';
+
+const REVIEW_MS = 30_000;
+/** Between exact measurements, the sizes may include content that is no longer needed. */
+const EXACT_EVERY_MS = 5 * 60_000;
+/** The lowest of this many uses of the heap stands for its live part. */
+const HEAP_SAMPLES = 4;
+
+export interface LimitWatchDependencies {
+  readonly replica: Pick<Replica, 'state' | 'isLeader'>;
+  readonly blobs: Pick<BlobClient, 'measureAll'>;
+  readonly heap: () => Fill;
+  /** Null: this node has not counted them. Only the leader does. */
+  readonly finalJobs: () => number | null;
+  readonly warnings: Pick<NodeWarnings, 'set'>;
+  readonly logger: Logger;
+  /** A monotonic clock in milliseconds. */
+  readonly clock: () => number;
+}
+
+/** Keeps the uses of the limits current, and warns of those that are nearly full. The blob thread measures the content. */
+export class LimitWatch {
+  readonly #dependencies: LimitWatchDependencies;
+  readonly #exactMeasurement: CostlyResult<void>;
+  #heaps: readonly Fill[] = [];
+  #content: KeptContent | null = null;
+  #exactAt = Number.NEGATIVE_INFINITY;
+  #uses: readonly LimitUse[] = [];
+  #isMeasuring = false;
+  #timer: Repeating | null = null;
+
+  constructor(dependencies: LimitWatchDependencies) {
+    this.#dependencies = dependencies;
+    this.#exactMeasurement = new CostlyResult(() => this.#measureExactly(), dependencies.clock);
+  }
+
+  /** As of the last review or measurement. */
+  get uses(): readonly LimitUse[] {
+    return this.#uses;
+  }
+
+  start(): void {
+    this.#timer ??= every(REVIEW_MS, () => void this.review());
+    void this.review();
+  }
+
+  stop(): void {
+    this.#timer?.stop();
+    this.#timer = null;
+  }
+
+  /** The limits of the state do not wait for a measurement that takes long. */
+  async review(): Promise<void> {
+    this.#heaps = [...this.#heaps, this.#dependencies.heap()].slice(-HEAP_SAMPLES);
+    this.#evaluate();
+    if (this.#isMeasuring) return;
+    this.#isMeasuring = true;
+    try {
+      await this.#measure();
+    } catch (err) {
+      this.#dependencies.logger.debug({ err }, 'the content that cannot be evicted was not measured');
+    } finally {
+      this.#isMeasuring = false;
+    }
+  }
+
+  /** For a client that wants the present values. @throws Fault as `measureAll` */
+  async refresh(): Promise<void> {
+    this.#evaluate();
+    await this.#exactMeasurement.get();
+  }
+
+  /** An exact measurement reads trees again, so it is made rarely, and before each new warning. */
+  async #measure(): Promise<void> {
+    const { replica, blobs, clock } = this.#dependencies;
+    if (clock() - this.#exactAt >= EXACT_EVERY_MS) return await this.#measureExactly();
+    const content = await blobs.measureAll('share');
+    const known = new Set(this.#uses.filter(needsWarning).map(keyOf));
+    const found = limitUses(replica.state, { content, heap: null, finalJobs: null }).filter(needsWarning);
+    if (found.some((use) => !known.has(keyOf(use)))) return await this.#measureExactly();
+    this.#content = content;
+    this.#evaluate();
+  }
+
+  async #measureExactly(): Promise<void> {
+    const { blobs, clock } = this.#dependencies;
+    this.#content = await blobs.measureAll('exactShare');
+    if (this.#content !== null) this.#exactAt = clock();
+    this.#evaluate();
+  }
+
+  #evaluate(): void {
+    const { replica, finalJobs, warnings } = this.#dependencies;
+    const [heap = null] = this.#heaps.toSorted((a, b) => a.used - b.used);
+    this.#uses = limitUses(replica.state, { content: this.#content, heap, finalJobs: finalJobs() });
+    for (const { code, limit, detail } of limitWarnings(this.#uses, replica.isLeader ? 'leader' : 'follower')) {
+      warnings.set(code, detail, limit);
+    }
+  }
+}
+
+function keyOf({ limit, project }: LimitUse): string {
+  return `${limit} ${project ?? ''}`;
+}

@@ -1,0 +1,96 @@
+import type { Rights } from '../../../../src/access/grants.ts';
+import type { Consistency } from '../../../../src/api/fields/fields.ts';
+import type { LimitUsesView, StorageView } from '../../../../src/api/views/storage-view.ts';
+import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
+import type { NodeId } from '../../../../src/base/ids.ts';
+import { LIMIT_GUIDE } from '../../../../src/base/limit-guide.ts';
+import type { SpaceUsage } from '../../../../src/space/kinds.ts';
+import { needsWarning } from '../../../../src/state/admission/limit-uses.ts';
+import { CostlyResult } from '../../../platform/costly-result.ts';
+import type { BlobClient } from '../../blobs/blob-client.ts';
+import { dispatch } from '../../p2p/dispatch-messages.ts';
+import type { PeerNetwork } from '../../p2p/network.ts';
+import { REPORTED_PARTS_MAX, type StorageReport } from '../../p2p/storage-report.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { describeLimits, describeStorage, type MemberAnswer, selectionFor } from './describe-storage.ts';
+import type { LimitWatch } from './limit-watch.ts';
+
+/** How long a member waits for its count. The count then continues, and a later request gets it. */
+const COUNT_MS = 3_000;
+const ANSWER_MS = COUNT_MS + 2_000;
+
+export interface StorageServiceDependencies {
+  readonly self: NodeId;
+  readonly replica: Pick<Replica, 'barrier'> & { readonly consensus: Pick<Replica['consensus'], 'configuration'> };
+  readonly network: Pick<PeerNetwork, 'request' | 'connected'>;
+  readonly blobs: Pick<BlobClient, 'usage'>;
+  readonly limits: Pick<LimitWatch, 'uses' | 'refresh'>;
+  /** A monotonic clock in milliseconds. */
+  readonly clock: () => number;
+}
+
+export interface StorageQuery {
+  readonly project?: string | undefined;
+  readonly consistency: Consistency;
+}
+
+/** Tells clients what uses the space of the members, and how full the limits are. */
+export class StorageService {
+  readonly #dependencies: StorageServiceDependencies;
+  readonly #usage: CostlyResult<SpaceUsage | null>;
+
+  constructor(dependencies: StorageServiceDependencies) {
+    this.#dependencies = dependencies;
+    this.#usage = new CostlyResult(() => this.#count(), dependencies.clock);
+  }
+
+  /** @throws Rejection `forbidden`; as `barrier` */
+  async view(rights: Rights, { project, consistency }: StorageQuery): Promise<StorageView> {
+    const { self, replica, limits } = this.#dependencies;
+    const selection = selectionFor(rights, project);
+    if (consistency !== 'stale') await replica.barrier();
+    const { voters, learners, learnersNext } = replica.consensus.configuration;
+    const members = [...new Set([...voters, ...learners, ...learnersNext])].toSorted();
+    const answers = await Promise.all(members.map((id) => this.#ask(id)));
+    return describeStorage({ self, uses: limits.uses, answers }, selection);
+  }
+
+  /** As of the last review. It costs so little that every open console can ask. */
+  warnings(rights: Rights): LimitUsesView {
+    const { self, limits } = this.#dependencies;
+    const uses = limits.uses.filter((use) => use.project !== null && needsWarning(use));
+    return { limits: describeLimits({ self, uses, answers: [] }, selectionFor(rights)) };
+  }
+
+  /** What only this member knows. @throws Fault `diskFailed` */
+  async reportHere(): Promise<StorageReport> {
+    const { limits } = this.#dependencies;
+    const [usage] = await Promise.all([
+      withTimeout(this.#usage.get(), COUNT_MS),
+      withTimeout(limits.refresh(), COUNT_MS),
+    ]);
+    const own = limits.uses.filter(({ limit }) => LIMIT_GUIDE[limit].of === 'member' || limit === 'finalJobs');
+    return {
+      usage: usage === TIMED_OUT ? null : usage,
+      limits: own.map(({ limit, used, max }) => ({ limit, used, max })),
+    };
+  }
+
+  async #count(): Promise<SpaceUsage | null> {
+    const usage = await this.#dependencies.blobs.usage();
+    return usage && { ...usage, parts: usage.parts.toSorted((a, b) => b.bytes - a.bytes).slice(0, REPORTED_PARTS_MAX) };
+  }
+
+  async #ask(id: NodeId): Promise<MemberAnswer> {
+    const { self, network } = this.#dependencies;
+    if (id !== self && !network.connected().includes(id)) return { id, report: 'noAnswer' };
+    try {
+      const report = await (id === self ? this.reportHere() : dispatch(network, id, { kind: 'getStorage' }, ANSWER_MS));
+      return { id, report };
+    } catch (error) {
+      if (!(error instanceof Rejection || error instanceof Fault)) throw error;
+      return { id, report: error.code === 'invalidRequest' ? 'tooOld' : 'noAnswer' };
+    }
+  }
+}

@@ -1,0 +1,61 @@
+import type { UsageKind } from '../../space/kinds.ts';
+import type { LimitUseView, StorageMemberView, StorageView } from '../views/storage-view.ts';
+import { formatNumber, formatQuantity, formatSize, inWords } from './format.ts';
+
+// What the command line and the console say about storage.
+
+/** In the order in which they are shown. */
+const KIND_TITLES: Readonly<Record<string, string>> = {
+  work: 'Work',
+  lasting: 'Lasting',
+  outputs: 'Outputs',
+  logs: 'Logs',
+  buildCache: 'Build cache',
+  caches: 'Caches',
+  sources: 'Sources',
+  testResults: 'Test results',
+  replacedImages: 'Replaced images',
+  expired: 'Expired',
+} satisfies Record<UsageKind, string>;
+
+const MEMBER_STATES: Readonly<Record<StorageMemberView['state'], string>> = {
+  counted: 'counted',
+  counting: 'still counting; try again later',
+  noAnswer: 'did not answer',
+  tooOld: 'needs version 0.5',
+};
+
+export const KEPT_MEANING = 'what unfinished work needs, and lasting names such as images';
+
+/** The kinds of which any of the projects has something. A later version may report further ones. */
+export function kindsIn(projects: StorageView['projects']): readonly string[] {
+  const present = new Set(projects.flatMap(({ kinds }) => Object.keys(kinds)));
+  return [...new Set([...Object.keys(KIND_TITLES), ...present])].filter((kind) => present.has(kind));
+}
+
+export function kindTitle(kind: string): string {
+  return KIND_TITLES[kind] ?? inWords(kind);
+}
+
+export function projectTitle(project: string | null): string {
+  return project ?? '(no project)';
+}
+
+export function memberStateText({ state }: StorageMemberView): string {
+  return MEMBER_STATES[state];
+}
+
+/** Null if the sizes are complete. */
+export function incompleteText({ uncountedMembers }: StorageView): string | null {
+  if (uncountedMembers === 0) return null;
+  return `the sizes are too low, because they lack the blobs of ${formatQuantity(uncountedMembers, 'member')}`;
+}
+
+export function formatAmount(unit: LimitUseView['unit'], amount: number): string {
+  return unit === 'bytes' ? formatSize(amount) : formatNumber(amount);
+}
+
+/** The limits with a warning, and after them the fullest, up to this number of rows. @param limits in their given order */
+export function fullestLimits(limits: readonly LimitUseView[], rows: number): readonly LimitUseView[] {
+  return limits.filter(({ warning, used }, at) => warning !== null || (at < rows && used > 0));
+}

@@ -1,0 +1,19 @@
+import type { StorageView } from '../../api/views/storage-view.ts';
+import type { Calls, ReadOptions } from '../http/calls.ts';
+
+/** The space for blobs, and the limits that fill up as the cluster ages. */
+export class StorageClient {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  /** What the projects of the token store, by kind, and how full the limits are. `project` includes those below it. */
+  get(
+    { project }: { readonly project?: string | undefined } = {},
+    { consistency, signal }: ReadOptions = {},
+  ): Promise<StorageView> {
+    return this.#calls.call('GET /v1/storage', { query: { project, consistency }, signal });
+  }
+}
