@@ -192,6 +192,8 @@ export const FEATURES = {
   strongerTokenProtection: 3,
   /** The secret of a token can be replaced. */
   tokenRotation: 3,
+  /** Pipelines that have ended for good keep the earlier token as their owner. */
+  rotationSkipsEndedPipelines: 5,
   /** The login of an identity provider can have a client secret, a flow and a redirect address. */
   loginOptions: 3,
   /** A job keeps the limits of the token that wrote it, even if another token resubmits it. */
@@ -256,6 +258,8 @@ export const FEATURES = {
   conditionalChanges: 4,
   /** The index of a schedule stays valid for a conditional change while the schedule is planned and fired. */
   scheduleIndexOutlastsFirings: 5,
+  /** Records of the state and results of actions are stored with a checksum. */
+  valueChecksums: 5,
 } as const;
 
 export type Feature = keyof typeof FEATURES;
