@@ -145,6 +145,8 @@ export const FEATURES = {
 
   /** Machines run jobs without being members. */
   workers: 3,
+  /** The credential of a worker can be used from one data folder and boot at a time, so copies are refused. */
+  workerPlaces: 5,
   /** Pools start and stop machines, and members announce their engines. */
   pools: 3,
   /** The rules of `interruptions.ts` apply to attempts that are lost with a machine. */
