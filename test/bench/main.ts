@@ -17,6 +17,7 @@ import { pipelines } from './pipelines.ts';
 import { remoteExecution } from './remote-execution.ts';
 import { restart } from './restart.ts';
 import { scheduling } from './scheduling.ts';
+import { smallStores } from './small-stores/small-stores.ts';
 import { snapshot } from './snapshot.ts';
 import { against, growth, summary } from './summary/tables.ts';
 import { WORKLOADS } from './summary/workloads/all.ts';
@@ -60,6 +61,7 @@ const TABLES: readonly Table[] = [
   testStrategies,
   flakyTests,
   endurance,
+  smallStores,
 ];
 const rounds = flags.rounds === undefined ? null : Number(flags.rounds);
 const scale = Number(flags.scale);
