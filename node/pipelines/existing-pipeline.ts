@@ -19,6 +19,9 @@ import type { Variable } from '../../src/gitlab/job/variables.ts';
 /** The id of the last pipeline that was started in the working copy of this folder. Null: the cluster lists none. */
 export async function findLastPipeline(client: QuorateClient, directory: string): Promise<string | null> {
   const origin = workingCopyId(await findProject(directory));
+  const [last] = (await client.pipelines.list({ origin, limit: 1 }).catch(nullIfNeedsUpgrade))?.items ?? [];
+  if (last !== undefined) return last.id;
+  // Pipelines that were started below level 3 exist only as groups.
   const { items } = await client.groups.list({ limit: LIMITS.listMax });
   return items.find(({ labels }) => labels[LABELS.origin]?.startsWith(origin))?.id ?? null;
 }

@@ -65,7 +65,7 @@ export async function startPipeline(
   const uploaded = await upload(client, source, request, { signal, onEvent });
   signal.throwIfAborted();
   const { run, controller } = await create(client, source, uploaded, request.job);
-  await cancelSuperseded(run, onEvent);
+  await cancelSuperseded(run, controller, onEvent);
   if (signal.aborted) await stopPipeline(client, run.group.id);
   signal.throwIfAborted();
   const { others, changes: changesSince } = source.request;

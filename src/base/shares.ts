@@ -81,6 +81,11 @@ export class Shares {
   }
 }
 
+/** The name under which a project is counted. Projects that are nested too deeply count as the one above them. */
+export function holderOf(project: string): string {
+  return levelsOf(project).join('/');
+}
+
 /** How many records each project must still lose. The caller offers them oldest first. */
 export class Surplus {
   readonly #losses: Map<string, number>;
@@ -93,17 +98,22 @@ export class Surplus {
     return this.#losses.size === 0;
   }
 
+  /** Those that must still lose records, as `holderOf` names them. */
+  holders(): readonly string[] {
+    return [...this.#losses.keys()];
+  }
+
   has(project: string): boolean {
-    return this.#losses.has(levelsOf(project).join('/'));
+    return this.#losses.has(holderOf(project));
   }
 
   lossOf(project: string): number {
-    return this.#losses.get(levelsOf(project).join('/')) ?? 0;
+    return this.#losses.get(holderOf(project)) ?? 0;
   }
 
   /** Whether a record of the project must be removed. If so, it counts as removed, with this amount. */
   take(project: string, amount = 1): boolean {
-    const name = levelsOf(project).join('/');
+    const name = holderOf(project);
     const loss = this.#losses.get(name);
     if (loss === undefined) return false;
     if (loss > amount) this.#losses.set(name, loss - amount);

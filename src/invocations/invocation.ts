@@ -1,3 +1,4 @@
+import { hash32 } from '../base/hash.ts';
 import type { Timestamp } from '../base/time.ts';
 
 /** A build or another run of a build tool, as reported by the events of the tool. */
@@ -50,6 +51,29 @@ export const NO_EVENTS: KeptEvents = { last: 0, packs: [] };
 
 /** The valid ids: they occur in paths and labels. */
 export const INVOCATION_ID = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
+
+export const INVOCATION_STATES = ['running', 'succeeded', 'failed', 'ended'] as const;
+
+export function stateOf({ finishedAt, exitCode }: Invocation): (typeof INVOCATION_STATES)[number] {
+  if (exitCode !== undefined) return exitCode === 0 ? 'succeeded' : 'failed';
+  return finishedAt === undefined ? 'running' : 'ended';
+}
+
+export function startOf({ startedAt, createdAt }: Invocation): number {
+  return startedAt ?? createdAt;
+}
+
+/** The order of lists: by the millisecond of the start, and then by `tieBreakerOf`. */
+export function compareStarts(a: Invocation, b: Invocation): number {
+  const order = Math.trunc(startOf(a)) - Math.trunc(startOf(b));
+  if (order !== 0 || a === b) return order;
+  return Number(tieBreakerOf(a) > tieBreakerOf(b)) - Number(tieBreakerOf(a) < tieBreakerOf(b));
+}
+
+/** A cursor ends with this text. The project is hashed because its name could make the cursor too long. */
+export function tieBreakerOf({ id, project }: Invocation): string {
+  return `${id}:${hash32(project)}`;
+}
 
 export const BUILD_RESULT_KINDS = ['target', 'test', 'action', 'output'] as const;
 

@@ -29,6 +29,8 @@ export interface TestRunRecord extends TestRunOrigin, TestRunProgress {
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;
   readonly finishedAt: Timestamp | null;
+  /** The expiry of its pipeline, before which it is not removed. Absent: it has none, or was created below level 5. */
+  readonly keptUntil?: Timestamp;
 }
 
 /** What never changes. */
@@ -86,8 +88,9 @@ export function nameOfResults({ id, project }: Pick<TestRunRecord, 'id' | 'proje
 }
 
 /** When a running one becomes lost, and when any other is removed. */
-export function dueTimeOf({ state, changedAt }: TestRunRecord): Timestamp {
-  return changedAt + (state === 'running' ? LIMITS.testRunSilenceMs : LIMITS.testRunTtlMs);
+export function dueTimeOf({ state, changedAt, keptUntil = 0 }: TestRunRecord): Timestamp {
+  if (state === 'running') return changedAt + LIMITS.testRunSilenceMs;
+  return Math.max(changedAt + LIMITS.testRunTtlMs, keptUntil);
 }
 
 /** One that is not running stays as it is. */

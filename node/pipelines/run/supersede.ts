@@ -1,6 +1,7 @@
 import { type GroupView, isFinalView } from '../../../src/api/views/views.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
 import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { PipelineListener } from './pipeline-event.ts';
 import { allJobs, hasStarted } from './pipeline-state.ts';
@@ -12,7 +13,11 @@ import { StoredRun } from './stored-run.ts';
  * Like a new push in GitLab, it cancels the interruptible work of running pipelines that came from the same
  * working copy and ref with other files. A failure is only reported, because the new pipeline can run regardless.
  */
-export async function cancelSuperseded({ client, group, record }: StoredRun, onEvent: PipelineListener): Promise<void> {
+export async function cancelSuperseded(
+  { client, group, record }: StoredRun,
+  controller: 'cluster' | 'command',
+  onEvent: PipelineListener,
+): Promise<void> {
   const cancel = async ({ id }: GroupView): Promise<void> => {
     try {
       const earlier = await StoredRun.open(client, id);
@@ -23,11 +28,26 @@ export async function cancelSuperseded({ client, group, record }: StoredRun, onE
     }
   };
   try {
-    const { items } = await client.groups.list({ limit: LIMITS.listMax });
-    for (const other of items) if (isEarlier(other, group) && isRunning(other)) await cancel(other);
+    for (const other of await findRivals(client, group, controller))
+      if (isEarlier(other, group) && isRunning(other)) await cancel(other);
   } catch (error) {
     onEvent({ kind: 'supersedeFailed', pipeline: null, reason: reasonOf(error) });
   }
+}
+
+/** Returns groups among which are those of the running pipelines with the same origin. */
+async function findRivals(
+  client: QuorateClient,
+  { id, project, labels }: GroupView,
+  controller: 'cluster' | 'command',
+): Promise<readonly GroupView[]> {
+  const limit = LIMITS.listMax;
+  // A cluster that does not advance pipelines knows only their groups.
+  if (controller === 'command') return (await client.groups.list({ limit })).items;
+  const running = await client.pipelines.list({ project, origin: labels[LABELS.origin], status: ['running'], limit });
+  return await Promise.all(
+    running.items.filter((other) => other.id !== id).map((other) => client.groups.get(other.id)),
+  );
 }
 
 function isEarlier({ labels, project, createdAt }: GroupView, than: GroupView): boolean {

@@ -5,6 +5,7 @@ import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { Group } from '../../jobs/group.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
+import { matchesId, newestRecords, withSimilarId } from '../../state/tables/newest-records.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import {
   consistency,
@@ -14,10 +15,12 @@ import {
   pageQuery,
   projectField,
   readQuery,
+  searchField,
   waitQuery,
 } from '../fields/fields.ts';
 import { groupView, toGroupView } from '../views/group-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
+import { firstPage } from './first-page.ts';
 import { submission } from './jobs.ts';
 
 const group = { 200: { description: 'The group.', schema: groupView } };
@@ -65,15 +68,18 @@ export const listGroups = endpoint({
   scope: 'jobs:read',
   own: 'project',
   summary: 'List groups, newest first',
-  query: z.strictObject({ ...pageQuery, consistency }),
+  query: z.strictObject({ ...pageQuery, search: searchField, consistency }),
   responses: { 200: { description: 'One page of the list.', schema: pageSchema(groupView) } },
-  answer({ groups }, { query: { limit, cursor } }, { sees }) {
-    const wanted = [...groups.values()].filter(
-      ({ id, project }) => sees(project) && (cursor === undefined || id < cursor),
-    );
+  answer({ groups: { by } }, { query: { limit, cursor, search } }, { sees }) {
     // Ids come from the clocks of different nodes, so the order of creation may differ from the order of ids.
-    const page = wanted.toSorted((a, b) => (a.id < b.id ? 1 : -1)).slice(0, limit);
-    return { items: page.map(toGroupView), nextCursor: wanted.length > limit ? (page.at(-1)?.id ?? null) : null };
+    const found = newestRecords(by, {
+      sees,
+      project: undefined,
+      narrowings: [search === undefined ? undefined : [...withSimilarId(by, search), by.name.of(search)]],
+      matches: ({ id, name }) => search === undefined || name === search || matchesId(id, search),
+      before: ({ id }) => cursor === undefined || id < cursor,
+    });
+    return firstPage(found, limit, toGroupView, ({ id }) => id);
   },
 });
 

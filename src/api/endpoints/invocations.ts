@@ -1,27 +1,34 @@
 import { z } from 'zod';
 import { jobOfPrincipal } from '../../access/auth.ts';
 import { jobReference, shortText } from '../../base/fields.ts';
-import { hash32 } from '../../base/hash.ts';
 import { harmlessPattern } from '../../invocations/harmless-text.ts';
 import {
   BUILD_RESULT_KINDS,
   BUILD_RESULT_STATES,
+  compareStarts,
   type Invocation,
   INVOCATION_ID,
-} from '../../invocations/invocation.ts';
-import { nameAtLevel } from '../../state/tables/project-table.ts';
-import type { ClusterState } from '../../state/tables/state.ts';
-import { consistency, pageSchema, pageQuery, projectOfName, readQuery, several } from '../fields/fields.ts';
-import {
-  buildResultView,
   INVOCATION_STATES,
-  type InvocationView,
-  invocationView,
   startOf,
   stateOf,
-  toInvocationView,
-} from '../views/invocation-view.ts';
+  tieBreakerOf,
+} from '../../invocations/invocation.ts';
+import { clusterHas } from '../../state/tables/cluster-level.ts';
+import { endOf, startOfId } from '../../state/tables/index-rules.ts';
+import { among, matchesId, newestRecords } from '../../state/tables/newest-records.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
+import {
+  consistency,
+  pageSchema,
+  pageQuery,
+  projectOfName,
+  readQuery,
+  searchField,
+  several,
+} from '../fields/fields.ts';
+import { buildResultView, type InvocationView, invocationView, toInvocationView } from '../views/invocation-view.ts';
 import { endpoint } from './endpoint.ts';
+import { firstPage } from './first-page.ts';
 
 /** Builds, as reported by the tools that run them. */
 
@@ -44,22 +51,36 @@ export const listInvocations = endpoint({
     id: shortText.optional().describe('Only builds with this invocation id: at most one in each project.'),
     state: z.enum(INVOCATION_STATES).optional(),
     job: jobReference.optional().describe('Only builds that this job has reported.'),
+    search: searchField,
     consistency,
   }),
   responses: { 200: { description: 'One page of the list.', schema: pageSchema(invocationView) } },
   answer(state, { query }, { sees, isAdmin }) {
-    const places = (query.id === undefined ? [...state.invocations.values()] : state.invocations.named(query.id))
-      .filter((invocation) => query.state === undefined || stateOf(invocation) === query.state)
-      .filter(({ owner }) => query.job === undefined || jobOfPrincipal(owner) === query.job)
-      .filter(({ project }) => sees(project) && (query.project === undefined || project === query.project))
-      .map((invocation) => ({ place: cursorOf(state, invocation), invocation }))
-      .filter(({ place }) => query.cursor === undefined || place < query.cursor)
-      .toSorted((a, b) => (a.place < b.place ? 1 : -1));
-    const page = places.slice(0, query.limit);
-    return {
-      items: page.map(({ invocation }) => viewFor({ isAdmin }, invocation)),
-      nextCursor: places.length > query.limit ? (page.at(-1)?.place ?? null) : null,
-    };
+    const { by } = state.invocations;
+    const { limit, cursor: last, project, id, job, search } = query;
+    const found = newestRecords(by, {
+      sees,
+      project,
+      narrowings: [
+        among(by.idEnd, id && endOf(id)),
+        among(by.state, query.state),
+        among(by.job, job),
+        search === undefined ? undefined : [by.idEnd.of(endOf(search)), by.idStart.of(startOfId(search))],
+      ],
+      matches: (one) =>
+        (id === undefined || one.id === id) &&
+        (query.state === undefined || stateOf(one) === query.state) &&
+        (job === undefined || jobOfPrincipal(one.owner) === job) &&
+        (search === undefined || matchesId(one.id, search)),
+      before: (one) => last === undefined || cursorOf(state, one) < last,
+      compare: compareStarts,
+    });
+    return firstPage(
+      found,
+      limit,
+      (one) => viewFor({ isAdmin }, one),
+      (one) => cursorOf(state, one),
+    );
   },
 });
 
@@ -131,7 +152,6 @@ const TIME_DIGITS = 16;
 
 /** A cursor that sorts by start time, and is stable while other builds are added or removed. */
 function cursorOf(state: ClusterState, invocation: Invocation): string {
-  const { name, project } = nameAtLevel(state, state.invocations.nameOf(invocation));
   const start = String(Math.trunc(startOf(invocation))).padStart(TIME_DIGITS, '0');
-  return project === undefined ? `${start}.${name}` : `${start}.${name}:${hash32(project)}`;
+  return `${start}.${clusterHas(state, 'namesPerProject') ? tieBreakerOf(invocation) : invocation.id}`;
 }

@@ -2,11 +2,21 @@ import { z } from 'zod';
 import { readBy } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { parseName } from '../../content/cas/digest.ts';
-import { contentName, isProtectedCache, nameSpace, REGISTRY_SPACES } from '../../content/content-name.ts';
+import {
+  type ContentName,
+  contentName,
+  isProtectedCache,
+  nameKey,
+  type NameReference,
+  nameSpace,
+  REGISTRY_SPACES,
+} from '../../content/content-name.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
+import type { ClusterState } from '../../state/tables/state.ts';
 import { consistency, durationMs, pageSchema, pageQuery, projectField as project, several } from '../fields/fields.ts';
 import { contentNameView, toContentNameView } from '../views/content-name-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
+import { firstPage } from './first-page.ts';
 
 const space = nameSpace.describe('The kind of name, such as `cache`.');
 /** The names of images depend on each other. */
@@ -38,14 +48,11 @@ export const listNames = endpoint({
   }),
   responses: { 200: { description: 'One page of the list.', schema: pageSchema(contentNameView) } },
   answer({ names }, { query: { limit, cursor = '', prefix = '', ...group } }, { sees, rights }) {
-    const wanted = names
-      .in(group.space, group.project)
-      .values()
-      .filter(({ name }) => sees(group.project) && name > cursor && name.startsWith(prefix))
-      .filter((name) => !(rights?.isUnprotectedJob && isProtectedCache(name)));
-    const page = firstOf(wanted, limit + 1);
-    const items = page.slice(0, limit).map(toContentNameView);
-    return { items, nextCursor: page.length > limit ? (items.at(-1)?.name ?? null) : null };
+    if (!sees(group.project)) return { items: [], nextCursor: null };
+    const wanted = namesAfter(names, { ...group, name: prefix }, cursor).filter(
+      (name) => !(rights?.isUnprotectedJob && isProtectedCache(name)),
+    );
+    return firstPage(wanted, limit, toContentNameView, ({ name }) => name);
   },
 });
 
@@ -109,13 +116,16 @@ export const deleteName = endpoint({
   responses: { 204: { description: 'The name was deleted.' } },
 });
 
-/** Sorts only a part at a time, because there may be 100,000 names and many pages of them. */
-function firstOf<Item extends { readonly name: string }>(items: Iterable<Item>, count: number): readonly Item[] {
-  const byName = (a: Item, b: Item): number => (a.name < b.name ? -1 : 1);
-  let first: Item[] = [];
-  for (const item of items) {
-    first.push(item);
-    if (first.length >= 8 * count) first = first.sort(byName).slice(0, count);
+/** Yields in order the names that begin with that of `prefix` and follow `cursor`. */
+function* namesAfter(
+  { by }: ClusterState['names'],
+  prefix: NameReference,
+  cursor: string,
+): Generator<ContentName, undefined> {
+  const start = nameKey(prefix);
+  const last = nameKey({ ...prefix, name: cursor });
+  for (const name of by.project.of(prefix.project).from((one) => nameKey(one) < start || nameKey(one) <= last)) {
+    if (!nameKey(name).startsWith(start)) return;
+    yield name;
   }
-  return first.sort(byName).slice(0, count);
 }

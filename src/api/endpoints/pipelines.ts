@@ -5,8 +5,11 @@ import { identifier, jobReference, readBy, shortText, text } from '../../base/fi
 import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { parseName } from '../../content/cas/digest.ts';
+import { parsePipelineNumber, pipelineName } from '../../pipelines/pipeline-number.ts';
 import { OWN_SECRET, type Pipeline } from '../../pipelines/pipeline.ts';
 import { PIPELINE_STATUSES } from '../../pipelines/statuses.ts';
+import { beginningOf } from '../../state/tables/index-rules.ts';
+import { among, matchesId, newestRecords, withSimilarId } from '../../state/tables/newest-records.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import {
   consistency,
@@ -17,10 +20,12 @@ import {
   pageQuery,
   projectField,
   readQuery,
+  searchField,
   several,
 } from '../fields/fields.ts';
 import { pipelineJobsView, pipelineView, startedJobsView, toPipelineView } from '../views/pipeline-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
+import { firstPage } from './first-page.ts';
 
 /** Pipelines, which the leader advances. The id of a pipeline is that of its group. */
 
@@ -112,23 +117,37 @@ export const listPipelines = endpoint({
     origin: shortText.optional().describe('The origin, or its beginning.'),
     status: several(z.enum(PIPELINE_STATUSES)).optional(),
     job: jobReference.optional().describe('Only pipelines that this job has started.'),
+    search: searchField,
     consistency,
   }),
   responses: { 200: { description: 'One page of the list.', schema: pageSchema(pipelineView) } },
-  answer({ pipelines }, { query: { limit, cursor, project, number, ref, commit, origin, status, job } }, { sees }) {
-    const matches = (one: Pipeline): boolean =>
-      (cursor === undefined || one.id < cursor) &&
-      (project === undefined || one.project === project) &&
-      (number === undefined || one.number === number) &&
-      (ref === undefined || one.ref === ref) &&
-      (commit === undefined || one.commit?.startsWith(commit) === true) &&
-      (origin === undefined || one.origin?.startsWith(origin) === true) &&
-      (status === undefined || status.includes(one.status)) &&
-      (job === undefined || one.job === job) &&
-      sees(one.project);
-    const wanted = pipelines.values().filter(matches).toArray();
-    const page = wanted.toSorted((a, b) => (a.id < b.id ? 1 : -1)).slice(0, limit);
-    return { items: page.map(toPipelineView), nextCursor: wanted.length > limit ? (page.at(-1)?.id ?? null) : null };
+  answer({ pipelines: { by } }, { query }, { sees }) {
+    const { limit, cursor, project, number, ref, commit, origin, status, job, search } = query;
+    const found = newestRecords(by, {
+      sees,
+      project,
+      narrowings: [
+        among(by.number, number),
+        among(by.ref, ref),
+        among(by.commit, beginningOf(commit)),
+        among(by.origin, beginningOf(origin)),
+        among(by.status, status),
+        among(by.job, job),
+        search === undefined
+          ? undefined
+          : [...withSimilarId(by, search), by.name.of(search), by.number.of(parsePipelineNumber(search)?.number ?? 0)],
+      ],
+      matches: (one) =>
+        (number === undefined || one.number === number) &&
+        (ref === undefined || one.ref === ref) &&
+        (commit === undefined || one.commit?.startsWith(commit) === true) &&
+        (origin === undefined || one.origin?.startsWith(origin) === true) &&
+        (status === undefined || status.includes(one.status)) &&
+        (job === undefined || one.job === job) &&
+        (search === undefined || one.name === search || pipelineName(one) === search || matchesId(one.id, search)),
+      before: ({ id }) => cursor === undefined || id < cursor,
+    });
+    return firstPage(found, limit, toPipelineView, ({ id }) => id);
   },
 });
 

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { secretKey, secretName, secretValue } from '../../access/secret.ts';
 import { Rejection } from '../../base/errors.ts';
 import { identifier } from '../../base/fields.ts';
+import { ALL } from '../../state/tables/index-rules.ts';
 import { consistency, pageSchema, projectField as project } from '../fields/fields.ts';
 import { secretView, toSecretView } from '../views/secret-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
@@ -16,11 +17,11 @@ export const listSecrets = endpoint({
   query: z.strictObject({ project: identifier.optional(), consistency }),
   responses: { 200: { description: 'The secrets, without their values.', schema: pageSchema(secretView) } },
   answer({ secrets }, { query }, { sees }) {
-    const ordinary = [...secrets].filter(([, { partOf }]) => partOf === undefined);
-    const byKey = ordinary.toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, secret]) => secret);
-    const wanted = byKey.filter(
-      ({ project: own }) => sees(own) && (query.project === undefined || own === query.project),
-    );
+    const wanted = secrets.by.ordinary
+      .of(ALL)
+      .from()
+      .filter(({ project: own }) => sees(own) && (query.project === undefined || own === query.project))
+      .toArray();
     return { items: wanted.map(toSecretView), nextCursor: null };
   },
 });

@@ -4,6 +4,7 @@ import { Rejection } from '../../base/errors.ts';
 import { groupReference, identifier, jobReference, readBy, shortText, text } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { parseName } from '../../content/cas/digest.ts';
+import { among, matchesId, newestRecords, withSimilarId } from '../../state/tables/newest-records.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import { TEST_RUN_RESULTS, TEST_RUN_STATES, type TestRunRecord, VERDICTS } from '../../test-runs/test-run.ts';
 import {
@@ -15,10 +16,12 @@ import {
   pageQuery,
   projectField,
   readQuery,
+  searchField,
   several,
 } from '../fields/fields.ts';
 import { pastCaseView, testCaseView, testRunView, toTestRunView, verdictCounts } from '../views/test-run-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
+import { firstPage } from './first-page.ts';
 
 const params = z.strictObject({ id: anyId });
 const oneRun = { 200: { description: 'The test run.', schema: testRunView } };
@@ -101,14 +104,12 @@ export const listTestRuns = endpoint({
     job: jobReference.optional(),
     pipeline: groupReference.optional(),
     group: groupReference.optional().describe('The group of its workers.'),
+    search: searchField,
     consistency,
   }),
   responses: { 200: { description: 'One page of the list.', schema: pageSchema(testRunView) } },
-  answer(state, { query }, { sees }) {
-    const runs = testRunsMatching(state, query, sees);
-    const items = runs.slice(0, query.limit).map(toTestRunView);
-    return { items, nextCursor: runs.length > query.limit ? (items.at(-1)?.id ?? null) : null };
-  },
+  answer: (state, { query }, { sees }) =>
+    firstPage(testRunsMatching(state, query, sees), query.limit, toTestRunView, ({ id }) => id),
 });
 
 export const getTestHistory = endpoint({
@@ -215,15 +216,30 @@ export function findTestRun({ testRuns }: ClusterState, id: string, sees: Sees):
   return run;
 }
 
-const PLAIN_FILTERS = ['project', 'suite', 'branch', 'state', 'pipeline', 'group'] as const;
-type Filter = { readonly [Name in (typeof PLAIN_FILTERS)[number] | 'job' | 'cursor']?: string | undefined };
+const PLAIN_FILTERS = ['suite', 'branch', 'state', 'pipeline', 'group'] as const;
+type FilterName = (typeof PLAIN_FILTERS)[number] | 'project' | 'job' | 'search' | 'cursor';
+type Filter = { readonly [Name in FilterName]?: string | undefined };
 
-/** Newest first. */
-export function testRunsMatching({ testRuns }: ClusterState, filter: Filter, sees: Sees): readonly TestRunRecord[] {
-  const { job, cursor } = filter;
+/** Newest first. The state must not change during the iteration. */
+export function testRunsMatching(
+  { testRuns: { by } }: ClusterState,
+  filter: Filter,
+  sees: Sees,
+): IteratorObject<TestRunRecord, undefined> {
+  const { project, job, search, cursor } = filter;
   const given = PLAIN_FILTERS.filter((name) => filter[name] !== undefined);
-  return [...testRuns.values()]
-    .filter((run) => given.every((name) => run[name] === filter[name]) && (job === undefined || run.job?.id === job))
-    .filter(({ id, project }) => (cursor === undefined || id < cursor) && sees(project))
-    .sort((a, b) => (a.id < b.id ? 1 : -1));
+  return newestRecords(by, {
+    sees,
+    project,
+    narrowings: [
+      ...given.map((name) => among(by[name], filter[name])),
+      among(by.job, job),
+      search === undefined ? undefined : withSimilarId(by, search),
+    ],
+    matches: (run) =>
+      given.every((name) => run[name] === filter[name]) &&
+      (job === undefined || run.job?.id === job) &&
+      (search === undefined || matchesId(run.id, search)),
+    before: ({ id }) => cursor === undefined || id < cursor,
+  });
 }

@@ -78,6 +78,10 @@ export const pageQuery = {
     .describe('The `nextCursor` of the previous page.'),
 };
 
+export const searchField = shortText
+  .optional()
+  .describe('Only those that have this name or short id, or whose id begins with this text.');
+
 /** One page of a list, or all of it where `nextCursor` is null. */
 export interface Page<Item> {
   readonly items: readonly Item[];

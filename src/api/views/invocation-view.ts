@@ -1,11 +1,16 @@
 import { z } from 'zod';
 import { jobOfPrincipal } from '../../access/auth.ts';
 import { parseName } from '../../content/cas/digest.ts';
-import { BUILD_RESULT_KINDS, BUILD_RESULT_STATES, type Invocation } from '../../invocations/invocation.ts';
+import {
+  BUILD_RESULT_KINDS,
+  BUILD_RESULT_STATES,
+  type Invocation,
+  INVOCATION_STATES,
+  startOf,
+  stateOf,
+} from '../../invocations/invocation.ts';
 import { time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
-
-export const INVOCATION_STATES = ['running', 'succeeded', 'failed', 'ended'] as const;
 
 export const invocationView = z
   .object({
@@ -85,13 +90,4 @@ export function toInvocationView(invocation: Invocation): InvocationView {
       ...(events.lost && { lost: true }),
     },
   };
-}
-
-export function startOf({ startedAt, createdAt }: Invocation): number {
-  return startedAt ?? createdAt;
-}
-
-export function stateOf({ finishedAt, exitCode }: Invocation): InvocationView['state'] {
-  if (exitCode !== undefined) return exitCode === 0 ? 'succeeded' : 'failed';
-  return finishedAt === undefined ? 'running' : 'ended';
 }

@@ -1,6 +1,6 @@
 import type { JobSpec } from '../../api/fields/job-spec.ts';
 import type { GroupView, Page } from '../../api/views/views.ts';
-import type { BodyOf, CallOptions, Calls, PageQuery, WaitOptions } from '../http/calls.ts';
+import type { BodyOf, CallOptions, Calls, QueryOf, WaitOptions } from '../http/calls.ts';
 import { randomKey } from '../http/portable.ts';
 import type { EventsClient } from './events-client.ts';
 import type { JobsClient, SubmitOptions } from './jobs-client.ts';
@@ -39,7 +39,7 @@ export class GroupsClient {
   }
 
   /** One page, newest first. */
-  list(query: PageQuery = {}, { signal }: CallOptions = {}): Promise<Page<GroupView>> {
+  list(query: QueryOf<'GET /v1/groups'> = {}, { signal }: CallOptions = {}): Promise<Page<GroupView>> {
     return this.#calls.call('GET /v1/groups', { query, signal });
   }
 

@@ -102,12 +102,19 @@ export interface TokenUses {
 
 export function usesOf({ schedules, gitlab, pipelines, runners }: ClusterState, ids: ReadonlySet<TokenId>): TokenUses {
   const isUsed = (token: TokenId | null = null): boolean => token !== null && ids.has(token);
+  const unfinished = [...pipelines.by.status.of('running').from(), ...pipelines.by.status.of('manual').from()];
   return {
     schedules: [...schedules.values()].filter(({ owner }) => isUsed(owner.token)),
     gitlabConnections: [...gitlab.connections.values()].filter(({ owner }) => isUsed(owner.token)),
-    pipelines: [...pipelines.values()].filter((one) => isUsed(one.owner.token) && !isFinished(one)),
+    pipelines: unfinished.filter(({ owner }) => isUsed(owner.token)),
     runners: [...runners.values()].filter(({ hosted, worker }) => isUsed((hosted ?? worker)?.token)),
   };
+}
+
+/** A token may own a month of pipelines, too many to write in one entry. Whoever reopens one of them becomes its owner. */
+function needsOwner(state: ClusterState, pipeline: Pipeline): boolean {
+  if (!clusterHas(state, 'rotationSkipsEndedPipelines') || !isFinished(pipeline) || pipeline.isEstimate) return true;
+  return state.groups.get(pipeline.id)?.state !== 'finished';
 }
 
 /** Lets everything that uses one token continue with another one that has the same name and rights. */
@@ -123,7 +130,8 @@ export function moveUses(changes: ChangeSet, from: TokenId, to: TokenId): void {
     changes.putSchedule({ ...schedule, owner: moved(owner), buffered: waiting, index: now.index });
   }
   for (const one of state.pipelines.values())
-    if (one.owner.token === from) changes.putPipeline({ ...one, owner: moved(one.owner), epoch: one.epoch + 1 });
+    if (one.owner.token === from && needsOwner(state, one))
+      changes.putPipeline({ ...one, owner: moved(one.owner), epoch: one.epoch + 1 });
   const { gitlabConnections, runners } = usesOf(state, new Set([from]));
   for (const one of gitlabConnections) changes.put(state.gitlab, one.name, { ...one, owner: moved(one.owner) });
   for (const one of runners) {

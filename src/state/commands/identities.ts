@@ -182,9 +182,7 @@ function hashIdentity({ provider, subject }: ExchangeTokenCommand): string {
 
 function refuseSubject({ exchanges }: ClusterState, identity: string): Refusal | null {
   const each = LIMITS.exchangedTokensEach;
-  if (exchanges.size < each) return null;
-  const own = exchanges.values().reduce((count, one) => count + (one.identity === identity ? 1 : 0), 0);
-  if (own < each) return null;
+  if (exchanges.by.identity.of(identity).size < each) return null;
   return refuse('tooManyRequests', `${each} identity tokens of this subject are in use (exchangedTokensEach)`);
 }
 

@@ -23,6 +23,7 @@ import {
 import { permitWithAccess } from '../access/delegation.ts';
 import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
+import { compareInvocations } from '../tables/index-rules.ts';
 import { limitOf } from '../tables/limit-of.ts';
 import { nameAtLevel } from '../tables/project-table.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -90,17 +91,10 @@ export function continuedInvocation(
 function makeRoom(changes: ChangeSet): void {
   const { invocations, holdings } = changes.state;
   if (invocations.size < limitOf(changes.state, 'invocations')) return;
-  const surplus = clusterHas(changes.state, 'sharedLimits') ? holdings.invocations.surplus(invocations.size - 1) : null;
-  let oldest: Invocation | null = null;
-  for (const invocation of invocations.values()) {
-    if (oldest !== null && !isBefore(invocation, oldest)) continue;
-    if (surplus === null || surplus.has(invocation.project)) oldest = invocation;
-  }
-  if (oldest !== null) changes.put(invocations, invocations.keyOf(changes.state, oldest), null);
-}
-
-/** In a total order, so that every replica chooses the same one. */
-function isBefore(a: Invocation, b: Invocation): boolean {
-  if (a.changedAt !== b.changedAt) return a.changedAt < b.changedAt;
-  return a.id === b.id ? a.project < b.project : a.id < b.id;
+  const { leaving } = invocations.by;
+  const holders = clusterHas(changes.state, 'sharedLimits')
+    ? holdings.invocations.surplus(invocations.size - 1).holders()
+    : leaving.terms().toArray();
+  const [oldest] = holders.flatMap((holder) => leaving.of(holder).from().next().value ?? []).sort(compareInvocations);
+  if (oldest !== undefined) changes.put(invocations, invocations.keyOf(changes.state, oldest), null);
 }

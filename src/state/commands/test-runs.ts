@@ -19,6 +19,7 @@ import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import { nameKey } from '../../content/content-name.ts';
+import { expiryOfPipeline } from '../../pipelines/pipeline.ts';
 import {
   nameOfResults,
   NO_PROGRESS,
@@ -33,6 +34,8 @@ import {
 import { permitWithAccess } from '../access/delegation.ts';
 import { type JobCaller, NOT_OWN } from '../access/permissions.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import { compareTestRuns } from '../tables/index-rules.ts';
 import { limitOf } from '../tables/limit-of.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
@@ -100,6 +103,7 @@ export const createTestRun = defineLogCommand({
       framework,
       pipeline,
       ...(durationMs !== undefined && { durationMs }),
+      ...stayWithPipeline(state, origin),
       ...NO_PROGRESS,
       job: job && { id: job.id, attempt: job.attempt },
       owner: by.id,
@@ -175,7 +179,10 @@ export function testRunWithKey(
   { testRuns }: ClusterState,
   { project, key }: Pick<TestRunOrigin, 'project' | 'key'>,
 ): TestRunRecord | undefined {
-  return testRuns.values().find((run) => run.key === key && run.project === project);
+  return testRuns.by.key
+    .of(key)
+    .from()
+    .find((run) => run.project === project);
 }
 
 /** The name that a command sets for the results of a run. Null: it sets none. */
@@ -186,6 +193,13 @@ export function resultsNamedBy(
   const { id, progress } = command;
   const owner = command.kind === 'createTestRun' ? command.origin : state.testRuns.get(id);
   return owner === undefined ? null : nameResults({ id, project: owner.project }, progress?.results ?? null);
+}
+
+/** The page of a pipeline shows the test reports of its jobs, so they must not expire first. */
+function stayWithPipeline(state: ClusterState, { pipeline: id }: TestRunOrigin): Pick<TestRunRecord, 'keptUntil'> {
+  const pipeline = id === null ? undefined : state.pipelines.get(id);
+  if (pipeline === undefined || !clusterHas(state, 'testRunsStayWithPipeline')) return {};
+  return { keptUntil: expiryOfPipeline(pipeline) };
 }
 
 function refuseOtherOrigin(known: TestRunOrigin, given: TestRunOrigin): Refusal | null {
@@ -243,17 +257,11 @@ function makeRoom(changes: ChangeSet): void {
   const { testRuns, holdings } = changes.state;
   if (testRuns.size < limitOf(changes.state, 'recordedTestRuns')) return;
   const surplus = holdings.recordedTestRuns.surplus(testRuns.size - 1);
-  let first: TestRunRecord | null = null;
-  for (const run of testRuns.values()) {
-    if ((first === null || leavesBefore(run, first)) && surplus.has(run.project)) first = run;
-  }
-  if (first !== null) changes.removeTestRun(first);
-}
-
-/** In a total order, so that every replica chooses the same one. */
-function leavesBefore(a: TestRunRecord, b: TestRunRecord): boolean {
-  const order = Number(a.state === 'running') - Number(b.state === 'running') || a.changedAt - b.changedAt;
-  return order === 0 ? a.id < b.id : order < 0;
+  const [first] = surplus
+    .holders()
+    .flatMap((holder) => testRuns.by.leaving.of(holder).from().next().value ?? [])
+    .sort(compareTestRuns);
+  if (first !== undefined) changes.removeTestRun(first);
 }
 
 function projectsOfRun({ testRuns }: ClusterState, { id }: { readonly id: string }): readonly string[] {

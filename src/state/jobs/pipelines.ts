@@ -3,16 +3,17 @@ import { secretKey } from '../../access/secret.ts';
 import type { GroupId, JobId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse, refuseOver } from '../../base/refusal.ts';
-import type { Holding } from '../../base/shares.ts';
+import { holderOf, type Holding } from '../../base/shares.ts';
 import { type Group, reopenGroup, unfinishedOf } from '../../jobs/group.ts';
 import type { UnfinishedJob } from '../../jobs/job.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
-import { isFinished, type Lineage, type Pipeline, wokenPipeline } from '../../pipelines/pipeline.ts';
+import { type Lineage, type Pipeline, wokenPipeline } from '../../pipelines/pipeline.ts';
 import { ownerFor } from '../access/delegation.ts';
 import { type Caller, mayIn } from '../access/permissions.ts';
 import { refuseOverShare } from '../admission/quotas.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
+import { comparePipelines } from '../tables/index-rules.ts';
 import { limitOf } from '../tables/limit-of.ts';
 import { followUpKey } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -122,12 +123,24 @@ function roomIn(
   const [project, amount] = wanted;
   const shares = state.holdings[limit];
   if (shares.total + amount <= limitOf(state, limit)) return [];
-  const idle = [...state.pipelines.values()].filter((one) => isIdle(state, one) && amountOf(one) > 0).sort(byAge);
+  const { leaving, leavingWithSecrets } = state.pipelines.by;
+  const idleOf = (holder: string): IteratorObject<Pipeline> =>
+    (limit === 'pipelines' ? leaving : leavingWithSecrets)
+      .of(holder)
+      .from()
+      .filter((one) => isIdle(state, one) && amountOf(one) > 0);
   const surplus = shares.surplus(limitOf(state, limit) - amount);
-  const removed = new Set(idle.filter((one) => surplus.take(one.project, amountOf(one))));
+  const lost: Pipeline[] = [];
+  for (const holder of surplus.holders()) {
+    for (const one of idleOf(holder)) {
+      if (!surplus.take(holder, amountOf(one))) break;
+      lost.push(one);
+    }
+  }
+  const removed = new Set(lost.sort(comparePipelines));
   const refusal = (): Refusal | null =>
     refuseOverShare(state, limit, wanted, ...Array.from(removed, (one): Holding => [one.project, -amountOf(one)]));
-  for (const one of idle) {
+  for (const one of idleOf(holderOf(project))) {
     if (one.project !== project || removed.has(one)) continue;
     if (refusal() === null) break;
     removed.add(one);
@@ -138,11 +151,6 @@ function roomIn(
 function isIdle({ groups }: ClusterState, { id, status }: Pipeline): boolean {
   const group = groups.get(id);
   return status !== 'running' && group !== undefined && unfinishedOf(group) === 0;
-}
-
-/** A total order, so that every replica chooses the same. Pipelines that wait to be played go last. */
-function byAge(a: Pipeline, b: Pipeline): number {
-  return Number(isFinished(b)) - Number(isFinished(a)) || a.createdAt - b.createdAt || (a.id < b.id ? -1 : 1);
 }
 
 function countSecretBytes({ secrets }: ClusterState, { project, secrets: names }: Pipeline): number {
@@ -189,9 +197,7 @@ function refuseLineage({ pipelines }: ClusterState, { root, depth }: Lineage): R
     const message = `pipelines that jobs start are nested more than ${pipelineDepth} deep (pipelineDepth)`;
     return refuseOver('tooLarge', { name: 'pipelineDepth', value: pipelineDepth }, message);
   }
-  let started = 0;
-  for (const { lineage } of pipelines.values()) if (lineage?.root === root) started += 1;
-  if (started < startedPipelines) return null;
+  if (pipelines.by.root.of(root).size < startedPipelines) return null;
   const message = `${root} has started ${startedPipelines} pipelines, directly or through others (startedPipelines)`;
   return refuseOver('tooLarge', { name: 'startedPipelines', value: startedPipelines }, message);
 }

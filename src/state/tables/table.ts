@@ -3,6 +3,7 @@ import { type Feature, FEATURES, FIRST_LEVEL, levelHas } from '../../base/featur
 import type { Timestamp } from '../../base/time.ts';
 import type { ChangeEvent } from './change-event.ts';
 import type { Counting } from './holdings.ts';
+import { type IndexRule, RecordIndex } from './record-index.ts';
 
 /** What follows from a record of a table. All of it is derived when a record is put and when it is loaded. */
 export interface TableOptions<Key, Value> {
@@ -38,6 +39,7 @@ export class Table<Name extends string, Key extends string, Value> extends Map<K
   /** The lowest level of the cluster at which its records may be written. */
   readonly level: number;
   readonly options: TableOptions<Key, Value>;
+  readonly #indexes: Pick<RecordIndex<unknown>, 'change' | 'clear'>[] = [];
 
   constructor(name: Name, options: TableStorage & TableOptions<Key, Value>) {
     super();
@@ -54,5 +56,37 @@ export class Table<Name extends string, Key extends string, Value> extends Map<K
       this.prefix = `{${name}}`;
       this.level = level;
     }
+  }
+
+  /** Adds indexes to a table that is still empty. They are available as `by.NAME`. */
+  withIndexes<Index extends string>(
+    rules: Readonly<Record<Index, IndexRule<Value>>>,
+  ): this & { readonly by: Readonly<Record<Index, RecordIndex<Value>>> } {
+    const indexes = Object.entries<IndexRule<Value>>(rules).map(
+      ([name, rule]) => [name, new RecordIndex(this, rule)] as const,
+    );
+    this.#indexes.push(...indexes.map(([, index]) => index));
+    return Object.assign(this, { by: Object.fromEntries(indexes) as Record<Index, RecordIndex<Value>> });
+  }
+
+  override set(key: Key, value: Value): this {
+    this.#changeIndexes(key, value);
+    return super.set(key, value);
+  }
+
+  override delete(key: Key): boolean {
+    this.#changeIndexes(key, undefined);
+    return super.delete(key);
+  }
+
+  override clear(): void {
+    for (const index of this.#indexes) index.clear();
+    super.clear();
+  }
+
+  #changeIndexes(key: Key, after: Value | undefined): void {
+    if (this.#indexes.length === 0) return;
+    const before = this.get(key);
+    for (const index of this.#indexes) index.change(key, before, after);
   }
 }

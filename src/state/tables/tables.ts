@@ -22,6 +22,15 @@ import { nameOfSchedule, type Schedule } from '../../schedules/schedule.ts';
 import { dueTimeOf, type TestRunRecord } from '../../test-runs/test-run.ts';
 import { AuditReserve } from './audit-reserve.ts';
 import { GitlabTable } from './gitlab-table.ts';
+import {
+  EXCHANGE_INDEXES,
+  GROUP_INDEXES,
+  INVOCATION_INDEXES,
+  NAME_INDEXES,
+  PIPELINE_INDEXES,
+  SECRET_INDEXES,
+  TEST_RUN_INDEXES,
+} from './index-rules.ts';
 import { NameTable } from './name-table.ts';
 import { ProjectTable } from './project-table.ts';
 import type {
@@ -115,7 +124,7 @@ export class Tables {
     event: (id, group) => ({ kind: 'group', id, group }),
     eventPer: 'entry',
     expiresAt: expiryOf,
-  });
+  }).withIndexes(GROUP_INDEXES);
   /** Key: the id of its group. */
   readonly pipelines = new Table<'pipeline', GroupId, Pipeline>('pipeline', {
     feature: 'pipelines',
@@ -126,7 +135,7 @@ export class Tables {
     event: (id, pipeline) => ({ kind: 'pipeline', id, pipeline }),
     eventPer: 'entry',
     expiresAt: expiryOfPipeline,
-  });
+  }).withIndexes(PIPELINE_INDEXES);
   /** Key: the name of the project. */
   readonly pipelineCounters = new Table<'pipelineCounter', string, PipelineCounter>('pipelineCounter', {
     feature: 'pipelineNumbers',
@@ -175,7 +184,7 @@ export class Tables {
         amountOf: ({ sealed }) => sealed?.length ?? 0,
       },
     ],
-  });
+  }).withIndexes(SECRET_INDEXES);
   /** Key: the name. */
   readonly identityProviders = new Table<'identityProvider', string, IdentityProvider>('identityProvider', {
     letter: 'd',
@@ -185,7 +194,7 @@ export class Tables {
     letter: 'y',
     counts: [{ limit: 'exchangedTokens', projectOf: ({ project = NO_PROJECT }) => project }],
     expiresAt: ({ until }) => until,
-  });
+  }).withIndexes(EXCHANGE_INDEXES);
   /** The keys that other systems need to verify identities of jobs. Key: the id. */
   readonly signingKeys = new Table<'signingKey', string, SigningKey>('signingKey', {
     letter: 'l',
@@ -199,14 +208,14 @@ export class Tables {
   readonly auditReserve = new AuditReserve();
   readonly gitlab = new GitlabTable();
   /** Key: see `nameKey`. */
-  readonly names = new NameTable();
+  readonly names = new NameTable().withIndexes(NAME_INDEXES);
   /** Key: the id. When a running one is due, `clock` marks it as lost instead of removing it. */
   readonly testRuns = new Table<'testRun', string, TestRunRecord>('testRun', {
     feature: 'testRuns',
     counts: [{ limit: 'recordedTestRuns', projectOf: ({ project }) => project }],
     event: (id, run) => ({ kind: 'testRun', id, run }),
     expiresAt: dueTimeOf,
-  });
+  }).withIndexes(TEST_RUN_INDEXES);
   /** The ids of the open test runs of a job, which end with its attempt. Key: the job id. */
   readonly openTestRuns = new Table<'openTestRuns', string, { readonly ids: readonly string[] }>('openTestRuns', {
     feature: 'testRuns',
@@ -216,7 +225,7 @@ export class Tables {
     nameOf: ({ id, project }) => ({ name: id, project }),
     counts: [{ limit: 'invocations', projectOf: ({ project }) => project }],
     expiresAt: ({ changedAt }) => changedAt + LIMITS.invocationTtlMs,
-  });
+  }).withIndexes(INVOCATION_INDEXES);
 }
 
 type AnyTable = Tables[keyof Tables];

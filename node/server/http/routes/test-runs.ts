@@ -67,7 +67,11 @@ function readRoutes({ state }: Pick<Core, 'state'>, stored: StoredCases): readon
       return { ...answer, headers: { ...answer.headers, ...headersFor(path) } };
     }),
     handle(getTestHistory, async ({ query, identity }) => {
-      const all = await state.read(query.consistency, (now) => testRunsMatching(now, query, readableBy(identity)));
+      const all = await state.read(query.consistency, (now) =>
+        testRunsMatching(now, query, readableBy(identity))
+          .take(query.limit + 1)
+          .toArray(),
+      );
       const items: PastTestCaseView[] = [];
       let characters = 0;
       for (const [at, { id: run, branch, createdAt, results }] of all.entries()) {

@@ -6,6 +6,7 @@ import { alertOf } from '../../../../src/pools/problem.ts';
 import { loadOfPools } from '../../../../src/scheduling/pool-load.ts';
 import { lastBackupsOf } from '../../../../src/state/cluster/backups.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
+import { ALL } from '../../../../src/state/tables/index-rules.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import { collectedMetrics, oncePerScrape, type Sample } from '../../observability/collected-metrics.ts';
 
@@ -67,14 +68,13 @@ function registerScheduleMetrics(registry: Registry, state: () => ClusterState):
 
 function registerPipelineMetrics(registry: Registry, state: () => ClusterState): void {
   const { gauge, gaugeBy } = collectedMetrics(registry);
-  gaugeBy('status', 'quorate_pipelines', 'Pipelines that the cluster keeps, by status.', () => {
-    const byStatus = Map.groupBy(state().pipelines.values(), ({ status }) => status);
-    return PIPELINE_STATUSES.map((status) => [status, byStatus.get(status)?.length ?? 0]);
-  });
-  gauge('quorate_pipelines_with_problem', 'Pipelines that cannot advance; `quorate pipeline list` shows them.', () =>
-    state()
-      .pipelines.values()
-      .reduce((sum, { problem }) => sum + Number(problem !== null), 0),
+  gaugeBy('status', 'quorate_pipelines', 'Pipelines that the cluster keeps, by status.', () =>
+    PIPELINE_STATUSES.map((status) => [status, state().pipelines.by.status.of(status).size]),
+  );
+  gauge(
+    'quorate_pipelines_with_problem',
+    'Pipelines that cannot advance; `quorate pipeline list` shows them.',
+    () => state().pipelines.by.problem.of(ALL).size,
   );
 }
 

@@ -6,6 +6,7 @@ import { formatName } from '../../../../src/content/cas/digest.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import { limitOf } from '../../../../src/state/tables/limit-of.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 import { TestReplica } from '../../../src/builders.ts';
 
@@ -76,9 +77,9 @@ describe('a manifest of another registry', () => {
 
   it('leaves room for other content names', async () => {
     const { mirror, replica, proposed } = mirrorWith();
-    replica.state.holdings.contentNames.add('team-a', LIMITS.contentNames / 2);
+    replica.state.holdings.contentNames.add('team-a', limitOf(replica.state, 'contentNames') / 2);
     await mirror.manifest(REPOSITORY, '1');
-    replica.state.holdings.contentNames.add(REPOSITORY.registry, LIMITS.contentNames / 2);
+    replica.state.holdings.contentNames.add(REPOSITORY.registry, limitOf(replica.state, 'contentNames') / 2);
     await mirror.manifest(REPOSITORY, '2');
     expect(proposed).toHaveLength(1);
   });

@@ -7,7 +7,7 @@ import type { ContentName } from '../../../../src/content/content-name.ts';
 import type { Job, JobState, UnfinishedJob } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { NameTable } from '../../../../src/state/tables/name-table.ts';
+import { Tables } from '../../../../src/state/tables/tables.ts';
 import { ClusterState } from '../../../../src/state/tables/state.ts';
 import { ending, jobId } from '../../../src/builders.ts';
 
@@ -26,7 +26,7 @@ class FollowedFeed {
   readonly jobs = new Map<JobId, UnfinishedJob>();
   readonly stored = new Map<JobId, Job>();
   readonly looked: JobId[] = [];
-  readonly names = new NameTable();
+  readonly names = new Tables().names;
   readonly schedules = new ClusterState().schedules;
   trees: Set<string> | null = null;
   blobs: Set<string> | null = null;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { TokenId } from '../../../../src/base/ids.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import { limitOf } from '../../../../src/state/tables/limit-of.ts';
 import {
   assign,
   bearer,
@@ -75,7 +75,7 @@ it('a refused job leaves no secrets, and replaces none', () => {
 it('the secrets of its jobs do not keep users from creating their own', () => {
   const replica = connected();
   replica.system(receive, submit());
-  replica.state.holdings.secrets.add('team-a', LIMITS.secrets - 1);
+  replica.state.holdings.secrets.add('team-a', limitOf(replica.state, 'secrets') - 1);
   const create = (name: string): Command => ({ kind: 'setSecret', project: 'team-a', name, sealed: 'y' });
   expect(replica.propose(bearer('admin'), [create('LAST'), create('MORE')])).toMatchObject([
     { ok: true },

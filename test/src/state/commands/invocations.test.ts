@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Principal } from '../../../../src/access/auth.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { limitOf } from '../../../../src/state/tables/limit-of.ts';
 import { createToken, noteInvocation, START, TestReplica } from '../../builders.ts';
 
 const bearer = (id: string): Principal => ({ id: `token:${id}`, token: id as TokenId, kind: 'token' });
@@ -48,13 +49,15 @@ describe('the record of an invocation', () => {
 
   it('is evicted for a new one if it is the least recently updated', () => {
     const replica = TestReplica.founded();
-    const all = Array.from({ length: LIMITS.invocations }, (_, n) => noteInvocation(`build-${n}`, 0, 1));
+    const all = Array.from({ length: limitOf(replica.state, 'invocations') }, (_, n) =>
+      noteInvocation(`build-${n}`, 0, 1),
+    );
     replica.local(...all);
     replica.at += 1;
     replica.local(noteInvocation('build-0', 1, 2), noteInvocation('new', 0, 1));
     const { invocations } = replica.state;
     expect([invocations.size, invocations.has('build-0'), invocations.has('new')]).toEqual([
-      LIMITS.invocations,
+      limitOf(replica.state, 'invocations'),
       true,
       true,
     ]);

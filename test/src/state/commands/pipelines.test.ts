@@ -346,6 +346,17 @@ describe('resuming', () => {
     replica.propose(ADMIN, [{ kind: 'rotateToken', id: 'ann' as TokenId, newId: 'new' as TokenId, hash: 'h' }]);
     expect(pipelineOf(replica, 1).owner.token).toBe('new');
   });
+
+  it.each([
+    { level: 4, counts: {}, token: 'new' },
+    { level: 5, counts: { manual: 1 }, token: 'new' },
+    { level: 5, counts: {}, token: 'ann' },
+  ])('keeps a rotated token only if nothing of the pipeline can start: %j', ({ level, counts, token }) => {
+    const replica = withPipeline();
+    replica.system({ kind: 'raiseLevel', level }, notePipeline(replica, 1, { counts }));
+    replica.propose(ADMIN, [{ kind: 'rotateToken', id: 'ann' as TokenId, newId: 'new' as TokenId, hash: 'h' }]);
+    expect(pipelineOf(replica, 1).owner.token).toBe(token);
+  });
 });
 
 describe('retention', () => {

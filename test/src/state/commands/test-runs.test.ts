@@ -16,6 +16,7 @@ import {
   submit,
   TestReplica,
 } from '../../builders.ts';
+import { createPipeline } from '../../pipeline-builders.ts';
 import { createTestRun, updateTestRun } from '../../test-run-builders.ts';
 
 const CANCEL = { kind: 'cancelTestRun', id: 'a' } as const;
@@ -97,6 +98,20 @@ describe('the record of a test run', () => {
     const replica = founded();
     replica.local(createGroup(1, { project: 'other' }), createTestRun('a'));
     expect(replica.local(updateTestRun('a', 1, { group: groupId(1) }))).toMatchObject([{ code: 'unknownGroup' }]);
+  });
+
+  it.each([
+    [4, LIMITS.testRunTtlMs],
+    [5, LIMITS.pipelineTtlMs],
+  ])('stays as long as its pipeline from level 5 on: level %i', (level, keptMs) => {
+    const replica = founded();
+    replica.system({ kind: 'raiseLevel', level });
+    replica.local(createPipeline(1), createTestRun('a', { pipeline: groupId(1) }, { result: 'passed' }));
+    replica.reload();
+    replica.pass(keptMs - 1);
+    expect(runOf(replica)).toBeDefined();
+    replica.pass(1);
+    expect(runOf(replica)).toBeUndefined();
   });
 
   it('is charged to its project with its latest results, until it expires', () => {

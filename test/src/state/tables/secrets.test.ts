@@ -3,6 +3,7 @@ import { jobPrincipal } from '../../../../src/access/auth.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import { limitOf } from '../../../../src/state/tables/limit-of.ts';
 import { assign, jobId, submit, TestReplica } from '../../builders.ts';
 
 const refused = (code: string) => expect.objectContaining({ ok: false, code });
@@ -30,7 +31,7 @@ describe('a secret', () => {
     expect(replica.local(setSecret('BIG', 'x'.repeat(2 * LIMITS.secretBytes + 1)))).toEqual([
       refused('invalidRequest'),
     ]);
-    replica.local(...Array.from({ length: LIMITS.secrets }, (_, i) => setSecret(`S${i}`)));
+    replica.local(...Array.from({ length: limitOf(replica.state, 'secrets') }, (_, i) => setSecret(`S${i}`)));
     expect(replica.local(setSecret('MORE'), setSecret('S1'))).toEqual([
       refused('tooManyRequests'),
       { ok: true, existed: true },

@@ -1,0 +1,100 @@
+import type { Sees } from '../../access/grants.ts';
+import { beginsId, endsId } from '../../base/object-names.ts';
+import { ALL, endOf } from './index-rules.ts';
+import type { IndexTerm, RecordIndex, Selection } from './record-index.ts';
+import type { Place } from './sorted-keys.ts';
+
+interface Listed {
+  readonly id: string;
+  readonly project: string;
+}
+
+type Source<Value> = Pick<Selection<Value>, 'size' | 'before'>;
+
+/** Selections that together contain every record that a filter accepts. Undefined: the filter was not given. */
+export type Narrowing<Value> = readonly Source<Value>[] | undefined;
+
+export interface Listing<Value> {
+  readonly sees: Sees;
+  readonly project: string | undefined;
+  /** Only the smallest of these is read, so `matches` must check every filter. */
+  readonly narrowings: readonly Narrowing<Value>[];
+  readonly matches: (value: Value) => boolean;
+  /** The end of the previous page. */
+  readonly before: Place<Value>;
+  /** The order of the indexes. Absent: that of the ids. */
+  readonly compare?: (a: Value, b: Value) => number;
+}
+
+/** Yields the matching records, newest first. A page costs as much as the records that its narrowest filter leaves. */
+export function newestRecords<Value extends Listed>(
+  by: Readonly<Record<'all' | 'project', RecordIndex<Value>>>,
+  { sees, project, narrowings, matches, before, compare = compareIds }: Listing<Value>,
+): IteratorObject<Value, undefined> {
+  const projects = project === undefined ? by.project.terms().map(String).toArray() : [project];
+  const visible = projects.filter((name) => sees(name));
+  const seesAll = project === undefined && visible.length === projects.length;
+  let narrowest: readonly Source<Value>[] = seesAll ? [by.all.of(ALL)] : visible.map((name) => by.project.of(name));
+  for (const sources of narrowings) {
+    if (sources !== undefined && sizeOf(sources) < sizeOf(narrowest)) narrowest = sources;
+  }
+  const wanted = new Set(visible);
+  const found = narrowest.map((one) =>
+    one.before(before).filter((value) => wanted.has(value.project) && matches(value)),
+  );
+  return mergeDescending(found, compare);
+}
+
+/** The narrowing for a filter that accepts one value, or any of several. */
+export function among<Value>(
+  index: RecordIndex<Value>,
+  terms: IndexTerm | readonly IndexTerm[] | undefined,
+): Narrowing<Value> {
+  return terms === undefined ? undefined : [...new Set([terms].flat())].map((term) => index.of(term));
+}
+
+/** Whether a user who types the text may mean the record with this id. */
+export function matchesId(id: string, text: string): boolean {
+  return endsId(id, text) || beginsId(id, text);
+}
+
+/** The narrowing for `matchesId`, in a table that is ordered by id. */
+export function withSimilarId<Value extends Listed>(
+  by: Readonly<Record<'all' | 'idEnd', RecordIndex<Value>>>,
+  text: string,
+): readonly Source<Value>[] {
+  function* withBeginning(place: Place<Value> = () => true): Generator<Value, undefined> {
+    const isUpToBeginning = ({ id }: Value): boolean => id < text || id.startsWith(text);
+    for (const value of by.all.of(ALL).before((one) => place(one) && isUpToBeginning(one))) {
+      if (!beginsId(value.id, text)) return;
+      yield value;
+    }
+  }
+  // All records with this beginning match, so none is read in vain.
+  return [by.idEnd.of(endOf(text)), { size: 0, before: withBeginning }];
+}
+
+/** A record that several sources have is yielded once. */
+function* mergeDescending<Value>(
+  sources: readonly Iterator<Value, undefined>[],
+  compare: (a: Value, b: Value) => number,
+): Generator<Value, undefined> {
+  const heads = sources.map((source) => ({ source, value: source.next().value }));
+  for (;;) {
+    let newest: Value | undefined;
+    for (const { value } of heads) {
+      if (value !== undefined && (newest === undefined || compare(value, newest) > 0)) newest = value;
+    }
+    if (newest === undefined) return;
+    yield newest;
+    for (const head of heads) if (head.value === newest) head.value = head.source.next().value;
+  }
+}
+
+function compareIds(a: Listed, b: Listed): number {
+  return Number(a.id > b.id) - Number(a.id < b.id);
+}
+
+function sizeOf(sources: readonly { readonly size: number }[]): number {
+  return sources.reduce((sum, { size }) => sum + size, 0);
+}

@@ -1,0 +1,152 @@
+import { describe, expect, it } from 'vitest';
+import type { Sees } from '../../../../src/access/grants.ts';
+import type { Endpoint } from '../../../../src/api/endpoints/endpoint.ts';
+import { listGroups } from '../../../../src/api/endpoints/groups.ts';
+import { listInvocations } from '../../../../src/api/endpoints/invocations.ts';
+import { listNames } from '../../../../src/api/endpoints/names.ts';
+import { listPipelines } from '../../../../src/api/endpoints/pipelines.ts';
+import { listTestRuns } from '../../../../src/api/endpoints/test-runs.ts';
+import { apply } from '../../../../src/state/apply.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
+import type { ClusterState } from '../../../../src/state/tables/state.ts';
+import { lower } from '../../../tooling/shared-limits/contest.ts';
+import { changeNames, groupId, jobId, LOCAL, noteInvocation, TestReplica } from '../../builders.ts';
+import { createPipeline, notePipeline } from '../../pipeline-builders.ts';
+import { createTestRun } from '../../test-run-builders.ts';
+
+const RECORDS = 600;
+const NUMBERS = Array.from({ length: RECORDS }, (_, n) => n + 1);
+
+/** The project `rare` has only the oldest records. */
+const projectOf = (n: number): string => (n <= 2 ? 'rare' : `team-${n % 3}`);
+
+function recordsOf(n: number): readonly Command[] {
+  const project = projectOf(n);
+  const subject = {
+    name: `name-${n}`,
+    ref: `ref-${n}`,
+    commit: `${n}`.padEnd(40, 'c'),
+    origin: `${n}`.padEnd(33, 'o'),
+  };
+  const origin = { project, pipeline: groupId(n), job: { id: jobId(n), attempt: 1 } };
+  return [
+    createPipeline(n, { project, ...subject }),
+    createTestRun(jobId(n), origin, { result: 'passed' }),
+    { ...noteInvocation(jobId(n), 0, 1, { startedAt: n >> 2 }), project } as Command,
+    changeNames(['file', 'team-0', `file-${n}`]),
+  ];
+}
+
+/** Only the first pipeline still runs. */
+function withHistory(): TestReplica {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
+  replica.local(...NUMBERS.flatMap(recordsOf));
+  replica.system(...NUMBERS.slice(1).map((n) => notePipeline(replica, n)));
+  return replica;
+}
+
+/** Counts from now on how often a record of the history is read. */
+function countReads({ pipelines, groups, testRuns, invocations, names }: ClusterState): () => number {
+  let reads = 0;
+  for (const table of [pipelines, groups, testRuns, invocations, names] as Map<string, unknown>[]) {
+    const get = table.get.bind(table);
+    table.get = (key) => {
+      reads += 1;
+      return get(key);
+    };
+    table.values = () => expect.unreachable('a whole table is read');
+  }
+  return () => reads;
+}
+
+interface Page {
+  readonly items: readonly { readonly id?: string; readonly name?: string }[];
+  readonly nextCursor: string | null;
+}
+
+/** Returns the numbers of the records on all pages. */
+function list(state: ClusterState, endpoint: Pick<Endpoint, 'answer'>, filter: object, sees: Sees = () => true) {
+  const moment = { index: 1, loadOf: () => null, result: { ok: true }, sees } as const;
+  const numbers: number[] = [];
+  let cursor: string | undefined;
+  do {
+    const input = { params: undefined, query: { limit: 7, cursor, ...filter }, body: undefined };
+    const page = endpoint.answer?.(state, input, moment) as Page;
+    numbers.push(...page.items.map(({ id, name }) => Number((id ?? name)?.split('-').at(-1))));
+    cursor = page.nextCursor ?? undefined;
+  } while (cursor !== undefined);
+  return numbers;
+}
+
+describe.each([
+  ['pipelines', listPipelines, groupId],
+  ['groups', listGroups, groupId],
+  ['test runs', listTestRuns, jobId],
+  ['builds', listInvocations, jobId],
+])('the list of %s', (_, endpoint, idOf) => {
+  const { state } = withHistory();
+
+  it('has the records of the projects that the caller sees, newest first', () => {
+    expect(list(state, endpoint, {})).toEqual(NUMBERS.toReversed());
+    const sees = (project: string): boolean => project !== 'team-1';
+    expect(list(state, endpoint, {}, sees)).toEqual(NUMBERS.filter((n) => sees(projectOf(n))).toReversed());
+  });
+
+  it('finds a record by its short id or the beginning of its id, but not for another team', () => {
+    expect(list(state, endpoint, { search: idOf(4).slice(-8) })).toEqual([4]);
+    expect(list(state, endpoint, { search: idOf(4) })).toEqual([4]);
+    expect(list(state, endpoint, { search: idOf(10).slice(0, -1) })).toEqual(NUMBERS.slice(9, 19).toReversed());
+    expect(list(state, endpoint, { search: idOf(4) }, (project) => project === 'team-2')).toEqual([]);
+  });
+
+  it('reads few records for a team that has few', () => {
+    const reads = countReads(state);
+    expect(list(state, endpoint, {}, (project) => project === 'rare')).toEqual([2, 1]);
+    expect(reads()).toBeLessThan(20);
+  });
+});
+
+it('reads few records for a filter that few match', () => {
+  const { state } = withHistory();
+  const reads = countReads(state);
+  for (const [endpoint, filter] of [
+    [listPipelines, { status: ['running', 'manual'] }],
+    [listPipelines, { project: 'rare', number: 1 }],
+    [listPipelines, { search: 'rare#1' }],
+    [listPipelines, { ref: 'ref-1' }],
+    [listPipelines, { commit: '1cccccc' }],
+    [listPipelines, { origin: '1ooooooo' }],
+    [listGroups, { search: 'name-1' }],
+    [listTestRuns, { job: jobId(1) }],
+    [listTestRuns, { pipeline: groupId(1) }],
+    [listInvocations, { id: jobId(1) }],
+  ] as const) {
+    const before = reads();
+    expect(list(state, endpoint, filter), JSON.stringify(filter)).toEqual([1]);
+    expect(reads() - before, JSON.stringify(filter)).toBeLessThan(40);
+  }
+  expect(list(state, listPipelines, { commit: '1c' })).toEqual([1]);
+});
+
+it('reads only the names with the prefix', () => {
+  const { state } = withHistory();
+  const reads = countReads(state);
+  const numbers = list(state, listNames, { space: 'file', project: 'team-0', prefix: 'file-12' });
+  expect(numbers).toEqual([12, ...NUMBERS.slice(119, 129)]);
+  expect(reads()).toBeLessThan(60);
+});
+
+it('reads few records to make room in full tables', () => {
+  const replica = withHistory();
+  for (const limit of ['pipelines', 'recordedTestRuns', 'invocations'] as const) lower(limit, RECORDS);
+  const reads = countReads(replica.state);
+  const commands = recordsOf(RECORDS + 1);
+  const proposal = { principal: LOCAL, origin: 'other', sequence: 1, commands };
+  const { results } = apply(replica.state, { at: replica.at, proposals: [proposal] }, replica.index + 1);
+  expect(results[0]?.results).toMatchObject(commands.map(() => ({ ok: true })));
+  const { pipelines, testRuns, invocations } = replica.state;
+  for (const table of [pipelines, testRuns, invocations]) expect(table.size).toBe(RECORDS);
+  expect(reads()).toBeLessThan(RECORDS / 2);
+});
