@@ -257,3 +257,11 @@ export function claimReviewAt({ at, reviewAt = at + CLAIM_MS }: Claim): Timestam
 export function keptUntil({ finalAt, plan }: FinalJob): Timestamp {
   return finalAt + plan.retentionMs;
 }
+
+/**
+ * Until when the blob store is to keep outputs that are stored now. Those of a shared job get a time in the past, which
+ * makes them a part of the build cache. With the short retention of actions, they would give way before any artifact.
+ */
+export function keepOutputsUntil({ plan, shared }: Pick<Job, 'plan' | 'shared'>, now: Timestamp): Timestamp {
+  return shared === undefined ? now + plan.retentionMs : 0;
+}

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { JobId } from '../../../src/base/ids.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
-import type { Job, LiveJob, Outputs } from '../../../src/jobs/job.ts';
+import { type Job, keepOutputsUntil, type LiveJob, type Outputs } from '../../../src/jobs/job.ts';
 import { BLOB_LIMITS } from '../../blobs/bytes/limits.ts';
 import { reserveOf } from '../../blobs/bytes/space.ts';
 import type { JobTrees } from '../../blobs/api/job-trees.ts';
@@ -73,10 +73,11 @@ export class HostedFiles {
    * @param outputs everything in it is kept
    * @throws as `JobTrees.keep`
    */
-  async keepOutputs({ spec, plan }: LiveJob, work: string, outputs: string): Promise<Outputs | null> {
+  async keepOutputs(job: LiveJob, work: string, outputs: string): Promise<Outputs | null> {
+    const { spec, plan } = job;
     const patterns = spec.outputs ?? [];
     patterns.forEach(expectInside);
-    const keepUntil = Date.now() + plan.retentionMs;
+    const keepUntil = keepOutputsUntil(job, Date.now());
     return await this.#dependencies.trees.keep({
       work,
       outputs,

@@ -8,7 +8,7 @@ import { CACHE_TTL } from '../../../src/content/content-name.ts';
 import { type Manifest, parseManifest } from '../../../src/content/images/manifest.ts';
 import { repositoryOf } from '../../../src/content/images/repository.ts';
 import { type JobCache, UNNAMED_MS } from '../../../src/jobs/caches.ts';
-import type { Job, LiveJob } from '../../../src/jobs/job.ts';
+import { type Job, keepOutputsUntil, type LiveJob } from '../../../src/jobs/job.ts';
 import type { BlobPart, BlobStore, PartResult } from '../../blobs/api/blob-store.ts';
 import type { CheckedTree, Transferred, WorkerBlobs } from '../../blobs/api/worker-blobs.ts';
 import { macOf } from '../../blobs/workers/receipts.ts';
@@ -138,7 +138,7 @@ export class WorkerFiles {
     const put = {
       key: this.#dependencies.macs.receiptKey(job, kind),
       project: plan.project,
-      keepUntil: Date.now() + (isCache ? UNNAMED_MS : plan.retentionMs),
+      keepUntil: isCache ? Date.now() + UNNAMED_MS : keepOutputsUntil(job, Date.now()),
       acknowledge: isCache || shared === undefined ? 'durable' : 'written',
     } as const;
     return { job, owner, added, limit: this.#treeBytes * (isCache ? (spec.caches?.length ?? 0) : 1), put };

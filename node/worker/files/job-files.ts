@@ -8,7 +8,7 @@ import { errorMessage } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../src/base/ids.ts';
-import type { AttemptEnd, Job, LiveJob, Outputs } from '../../../src/jobs/job.ts';
+import { type AttemptEnd, type Job, keepOutputsUntil, type LiveJob, type Outputs } from '../../../src/jobs/job.ts';
 import { attemptOf } from '../control/control.ts';
 import {
   COPIES_WAIT_MS,
@@ -158,7 +158,7 @@ export class JobFiles {
   ): Promise<AttemptEnd> {
     const { work, outputs, tmp, overlay } = attemptLayout(this.#attempts, { job, attempt });
     const patterns = spec.outputs ?? [];
-    const keepUntil = Date.now() + plan.retentionMs;
+    const keepUntil = keepOutputsUntil({ plan, ...(shared && { shared }) }, Date.now());
     // A shared job is run again when its outputs are gone, so they need not be durable.
     const acknowledge = shared === undefined ? 'durable' : 'written';
     let kept: Outputs | null;

@@ -242,12 +242,12 @@ describe('the outputs of an attempt', () => {
     expect((asked[0] as OutputPlaces).keepUntil).toBeGreaterThanOrEqual(before + 60 * 60 * 1000);
   });
 
-  it('of a shared job need not be durable immediately, because it can run again', async () => {
+  it('of a shared job belong to the build cache and need not be durable immediately, because it can run again', async () => {
     const asked: unknown[] = [];
     const files = await open({ trees: { keep: async (places) => (asked.push(places), LEFT) } });
     const shared = { ...jobWith({ outputs: ['dist'] }), shared: { key: 'key', holders: 1 } };
     await files.withOutputs(key, shared, ending());
-    expect(asked).toEqual([expect.objectContaining({ acknowledge: 'written' })]);
+    expect(asked).toEqual([expect.objectContaining({ keepUntil: 0, acknowledge: 'written' })]);
   });
 
   it('leave the end unchanged when there are none', async () => {
