@@ -75,7 +75,7 @@ function readRoutes({ state }: Pick<Core, 'state'>, stored: StoredCases): readon
       const items: PastTestCaseView[] = [];
       let characters = 0;
       for (const [at, { id: run, branch, createdAt, results }] of all.entries()) {
-        for (const one of results === null ? [] : await stored.named(results.digest, query.case)) {
+        for (const one of results === null ? [] : await stored.named(results.digest, query.case).catch(noneIfGone)) {
           items.push({ run, branch, startedAt: new Date(createdAt).toISOString(), case: one });
           characters += JSON.stringify(one).length;
         }
@@ -85,6 +85,12 @@ function readRoutes({ state }: Pick<Core, 'state'>, stored: StoredCases): readon
       return json({ items, nextCursor: null });
     }),
   ];
+}
+
+/** The results of old runs give way when space runs out, which must not hide those of newer ones. */
+function noneIfGone(error: unknown): readonly never[] {
+  if (error instanceof Rejection && error.code === 'gone') return [];
+  throw error;
 }
 
 function readableBy(identity: Identity): Sees {

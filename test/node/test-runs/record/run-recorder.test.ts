@@ -94,6 +94,16 @@ describe('a recorded test run', () => {
     ]);
   });
 
+  it('is left out of the history of a case once its results have given way', async () => {
+    const { client, blobs, record } = await openCluster();
+    await record([caseOf('a', 'failed')]);
+    blobs.stored.clear();
+    const second = await record([caseOf('a')]);
+    expect((await client.testRuns.history({ suite: 'shop', case: 'cart#a' })).items).toMatchObject([
+      { run: second.id },
+    ]);
+  });
+
   it('shortens a case that is too large, and masks secrets in its name', async () => {
     const { record, casesOf } = await openCluster();
     const { id } = await record([caseOf(`pays[${SECRET}]`, 'failed', '\u0001'.repeat(LIMITS.testOutputLength), 2000)]);
