@@ -21,6 +21,9 @@ export const NODE_WARNING_CODES = [
   'staleImages',
   'keyRotationWaits',
   'keyRefused',
+  'addressChanged',
+  'memberCopied',
+  'workerCopied',
   'tracesNotExported',
 ] as const;
 export type NodeWarningCode = (typeof NODE_WARNING_CODES)[number];

@@ -8,8 +8,10 @@ import { roomNow } from '../platform/fs/disk-room.ts';
 import { loadNodeKey } from '../platform/libp2p/identity.ts';
 import { NodeWarnings } from '../platform/node-warnings.ts';
 import { removeInterrupted } from '../runner/attempts/recover.ts';
+import { disownCopiedRunner } from '../runner/folders/copied-runner-folder.ts';
 import { removeFolder } from '../worker/images/own-user-namespace.ts';
-import { findCluster, type Founding, initialConfiguration, introduce } from './cluster/founding.ts';
+import { findCluster, type Founding, initialConfiguration, introduce, joinAddressesOf } from './cluster/founding.ts';
+import { MemberWitness } from './cluster/member-witness.ts';
 import type { KnownMembers } from './cluster/membership.ts';
 import { expectNotRemoved } from './cluster/removal.ts';
 import type { NodeConfig } from './config/config.ts';
@@ -18,6 +20,7 @@ import { createRegistry, registerNodeMetrics } from './observability/registry.ts
 import { createPeerNetwork } from './p2p/host.ts';
 import type { PeerNetwork } from './p2p/network.ts';
 import { Reactions } from './reactions.ts';
+import { expectNotCopied } from './recovery/copied-folder.ts';
 import { expectNotWrong } from './recovery/wrong-state.ts';
 import { raftOptions, REPLICA_LIMITS, REPLICA_TIMES } from './replica/limits.ts';
 import { registerReplicaMetrics } from './replica/metrics.ts';
@@ -45,6 +48,7 @@ export interface Foundation {
   readonly clock: ClusterClock;
   readonly privateKey: PrivateKey;
   readonly network: PeerNetwork;
+  readonly witness: MemberWitness;
   readonly introduced: KnownMembers;
   readonly reactions: Reactions;
 }
@@ -59,15 +63,17 @@ export async function openFoundation(
   const warnings = new NodeWarnings(logger);
   const room = new LogRoom({ logger, warnings, room: () => roomNow(config.dataDir) }, { dataDir: config.dataDir });
   const runner = runnerLayout(runnerRoot(config.dataDir));
+  if (disownCopiedRunner(runner)) logger.warn('this data folder is a copy of one whose runner process still runs');
   await room.prepareStart(() => removeInterrupted({ logger, remove: removeFolder }, runner));
   const folder = shutdown.adopt(await openDataFolder(config.dataDir), (opened) => opened.close());
   shutdown.defer(() => room.close());
   room.keepReserve();
 
   const founding = await findCluster(folder, config);
-  // After `findCluster`, which completes an interrupted rejoin and so moves both marker files away.
+  // After `findCluster`, which completes an interrupted rejoin and so moves the marker files away.
   await expectNotRemoved(folder);
   await expectNotWrong(folder);
+  await expectNotCopied(folder);
 
   const metrics = createRegistry();
   shutdown.defer(() => metrics.stop());
@@ -78,10 +84,17 @@ export async function openFoundation(
   const { clusterId } = founding;
   const clusterKey = () => founding.keys.networkKeys();
   const privateKey = await loadNodeKey(folder);
+  const witness = shutdown.adopt(
+    await MemberWitness.open(
+      { warnings, logger, now: () => performance.now() },
+      { dataDir: config.dataDir, clusterId },
+    ),
+    (opened) => opened.stop(),
+  );
   const network = shutdown.adopt(
     await createPeerNetwork(
-      { logger, registry, privateKey, clusterKey, clusterId },
-      { listen: config.p2p, advertise: config.advertise },
+      { logger, registry, privateKey, clusterKey, clusterId, witness },
+      { listen: config.p2p, advertise: config.advertise, seeds: joinAddressesOf(config) },
     ),
     (opened) => opened.close(),
   );
@@ -90,9 +103,11 @@ export async function openFoundation(
   const reactions = new Reactions(onFatal);
   const clock = new ClusterClock(SYSTEM_RUNTIME);
   const observability = { logger, warnings, registry, certificateExpiry };
-  const cluster = { self: network.self, founding, clock, privateKey, network, introduced };
+  const cluster = { self: network.self, founding, clock, privateKey, network, witness, introduced };
   const base = { config, folder, room, reactions, ...observability, ...cluster };
-  return { ...base, replica: await openReplica(base, shutdown) };
+  const replica = await openReplica(base, shutdown);
+  witness.start({ replica, network });
+  return { ...base, replica };
 }
 
 async function openReplica(foundation: Omit<Foundation, 'replica'>, shutdown: AsyncDisposableStack): Promise<Replica> {

@@ -7,6 +7,7 @@ import { type Address, formatAddress } from '../platform/net/address.ts';
 import type { ReportCertificate } from '../platform/net/certificate-watch.ts';
 import { VERSION } from '../platform/version.ts';
 import { answerPeers } from './answer-peers.ts';
+import { watchAddresses } from './cluster/address-advice.ts';
 import { createCluster, type CreatedTokens } from './cluster/founding.ts';
 import { handOver } from './cluster/hand-over.ts';
 import { leaveCluster } from './cluster/removal.ts';
@@ -17,6 +18,7 @@ import type { LayerPort } from './layer-port.ts';
 import { openGateway } from './open-gateway.ts';
 import { announcedEngines } from './open-pools.ts';
 import type { PeerNetwork } from './p2p/network.ts';
+import { stopAsCopy } from './recovery/copied-folder.ts';
 import { stopWithWrongState } from './recovery/wrong-state.ts';
 import { createServices, type LateParts, type Services } from './services.ts';
 import { type StartedRunner, startRunner } from './start-runner.ts';
@@ -94,6 +96,7 @@ async function compose(
 
   // Announce the addresses to the cluster and to the programs of this machine.
   void services.membership.announce({ http: http.url, version: VERSION, ...announcedEngines(config) });
+  shutdown.adopt(watchAddresses(foundation), (watch) => watch.stop());
   const p2p = formatAddress({ host: config.p2p.host, port: config.p2p.port || announcedPort(foundation.network) });
   await foundation.folder.writeNodeFile({
     nodeId,
@@ -108,7 +111,7 @@ async function compose(
   return { nodeId, http: http.url, p2p, clusterId: founding.clusterId, created, stopped: ended.promise, stop };
 }
 
-/** Makes the node stop by itself when it is removed or its state is wrong. Returns how to stop it on request. */
+/** Makes the node stop by itself when it is removed, wrong or a copy. Returns how to stop it on request. */
 function prepareStop(
   foundation: Foundation,
   { removed, wrong }: Services,
@@ -116,7 +119,7 @@ function prepareStop(
   shutdown: AsyncDisposableStack,
   ended: PromiseWithResolvers<void>,
 ): RunningNode['stop'] {
-  const { replica, logger } = foundation;
+  const { replica, witness, logger } = foundation;
   const stop: RunningNode['stop'] = async (mode) => {
     await runner?.host.stop(mode === 'keepJobs' ? 'keep' : 'killJobs');
     await shutdown.disposeAsync();
@@ -127,6 +130,7 @@ function prepareStop(
   };
   void removed.then(() => leaveCluster(foundation, () => stop('killJobs'))).catch(ended.reject);
   void wrong.then((state) => stopWithWrongState(foundation, state, handOverAndStop)).catch(ended.reject);
+  void witness.refusal.then((refusal) => stopAsCopy(foundation, refusal, () => stop('killJobs'))).catch(ended.reject);
   return async (mode) => {
     const [why] = await Promise.all([
       mode === 'keepJobs' && runner !== null ? runner.whyJobsEnd() : null,

@@ -18,6 +18,7 @@ import type { NetworkEnd, SimNetwork } from './support/sim-network.ts';
 import { SimSnapshotInbox, SimStateStore } from './support/sim-state-store.ts';
 import type { Trace } from './support/trace.ts';
 import { Violation } from './support/violation.ts';
+import { breaksPromises, mergePromises, type Promises } from '../../node/server/p2p/log-position.ts';
 import { OPEN } from '../../node/server/p2p/open-messages.ts';
 
 export interface World {
@@ -48,6 +49,8 @@ const OPENING_MS = [2, 60] as const;
 const SLOW_DISK = 8;
 const SLOW_PART_OF_ELECTION = 0.4;
 
+const NO_PROMISES: Promises = { term: 0, vote: null, index: 0 };
+
 /** A computer with a disk, clocks and, while it is up, a node. */
 export class Machine {
   readonly id: NodeId;
@@ -57,6 +60,8 @@ export class Machine {
   readonly #chance: Chance;
   readonly #initial: Configuration;
   #starts = 0;
+  /** All that another member could have learnt from the positions of this one. */
+  #promises = NO_PROMISES;
   running: Running | null = null;
   /** `refusing`: its node finds its disk damaged. `gone`: it never comes back under this id. */
   state: 'up' | 'down' | 'refusing' | 'gone' = 'down';
@@ -125,6 +130,7 @@ export class Machine {
     this.disk.log = new LogImage();
     this.disk.state = new StateImage();
     this.disk.offer = null;
+    this.#promises = NO_PROMISES;
   }
 
   pauseFor(ms: number): void {
@@ -137,6 +143,7 @@ export class Machine {
   #end(how: string, loseWrites: () => void): void {
     const { running } = this;
     if (running === null) return;
+    if (running.replica !== null) this.#promises = mergePromises(this.#promises, running.replica.position);
     running.process.die();
     const batch = running.log?.crash() ?? 'nothing';
     loseWrites();
@@ -180,6 +187,8 @@ export class Machine {
           fatal: (error) => this.#fatal(running, error),
         },
       );
+      if (this.disk.damage === 'none' && breaksPromises(replica.position, this.#promises))
+        throw new Violation('no restart looks like an old copy', `${this.id} lacks ${JSON.stringify(this.#promises)}`);
       running.replica = replica;
       member = this.#world.fleet?.attach({ replica, process, end, logger });
       end.handleOpen((_from, body) => {

@@ -76,6 +76,7 @@ async function checkNodeData(dataDir: string): Promise<readonly Finding[]> {
 async function whyRejoin(dataDir: string, { clusterId, nodeId }: FolderFormat): Promise<string | null> {
   const has = (name: string): boolean => existsSync(join(dataDir, name));
   if (has('removed.json')) return 'this node was removed from its cluster';
+  if (has('copied.json')) return 'a member has refused this data folder as a copy or an old disk image';
   if (has('wrong-state.json')) return "this node's state differs from that of the majority";
   if (clusterId !== null && (await readKeys(secretFilesOf(dataDir))).clusterKey.length !== CLUSTER_KEY_BYTES) {
     return 'cluster.key is damaged';

@@ -85,6 +85,19 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
     ),
   ],
   keyRefused: ['problem', REJOIN],
+  addressChanged: [
+    'problem',
+    repair(`${RESTART} with the new address of another member`, 'quorate up … --join HOST:PORT'),
+  ],
+  memberCopied: [
+    'warning',
+    repair(
+      'to use the machine of the copy, get a join token, and let it rejoin',
+      'quorate cluster add',
+      'quorate rejoin --data FOLDER --join TOKEN',
+    ),
+  ],
+  workerCopied: ['warning', repair('leave the credential out of machine images', 'rm FOLDER/worker.json')],
   tracesNotExported: [
     'warning',
     repair('check that its machine reaches the collector', 'curl --include COLLECTOR_URL'),

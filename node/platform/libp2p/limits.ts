@@ -53,6 +53,9 @@ export const NETWORK_LIMITS = {
   missedPings: 3,
   /** A member must answer on the control stream within this time of the connection. */
   sessionReadyTimeoutMs: 5000,
+  /** The whole check for a copy of a member, which may wait `streamOpenTimeoutMs` for each of two processes. */
+  copyCheckMs: 10_000,
+  positionBytes: 4096,
   /**
    * A member that is still starting supports no protocols for a moment. After this many such answers, the peer is
    * considered to be of another cluster.

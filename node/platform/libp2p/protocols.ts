@@ -15,6 +15,8 @@ export interface ClusterProtocols {
   readonly bulk: string;
   readonly bulkRequests: string;
   readonly join: string;
+  /** Tells members from their copies. Members before version 0.5 do not support it. */
+  readonly position: string;
   readonly kad: string;
   readonly capacityTopic: string;
 }
@@ -29,6 +31,7 @@ export function clusterProtocols(clusterId: string): ClusterProtocols {
     bulk: name('bulk'),
     bulkRequests: name('bulk-requests'),
     join: name('join'),
+    position: name('position'),
     kad: name('kad'),
     capacityTopic: name('capacity'),
   };

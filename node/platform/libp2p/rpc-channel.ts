@@ -73,7 +73,7 @@ export class RpcCaller {
   readonly #channel: Channel;
   readonly #stream: () => FrameStream | null;
   readonly #metrics: RpcMetrics;
-  readonly #onPong: () => void;
+  readonly #onPong: (body: Uint8Array) => void;
   readonly #limits: NetworkLimits;
   readonly #pending = new Map<number, Pending>();
   #lastId = 0;
@@ -83,7 +83,7 @@ export class RpcCaller {
       readonly channel: Channel;
       readonly stream: () => FrameStream | null;
       readonly metrics: RpcMetrics;
-      readonly onPong: () => void;
+      readonly onPong: (body: Uint8Array) => void;
     },
     limits: NetworkLimits,
   ) {
@@ -120,7 +120,7 @@ export class RpcCaller {
     if (read === null) return false;
     switch (read.type) {
       case 'pong':
-        this.#onPong();
+        this.#onPong(read.body);
         return true;
       case 'answer':
         this.#settle(read.id, (pending) => pending.resolve(read.body));
@@ -186,6 +186,7 @@ export class RpcResponder {
   readonly #stream: () => FrameStream;
   readonly #handle: (body: Uint8Array) => Promise<Uint8Array>;
   readonly #onBug: (error: unknown) => void;
+  readonly #pongBody: (() => Uint8Array) | undefined;
   readonly #limits: NetworkLimits;
   #inflight = 0;
 
@@ -195,12 +196,15 @@ export class RpcResponder {
       readonly handle: (body: Uint8Array) => Promise<Uint8Array>;
       /** Called with errors that are neither a Rejection nor a Fault. */
       readonly onBug: (error: unknown) => void;
+      /** What each answer to a ping carries. Absent: nothing. */
+      readonly pongBody?: (() => Uint8Array) | undefined;
     },
     limits: NetworkLimits,
   ) {
     this.#stream = dependencies.stream;
     this.#handle = dependencies.handle;
     this.#onBug = dependencies.onBug;
+    this.#pongBody = dependencies.pongBody;
     this.#limits = limits;
   }
 
@@ -210,7 +214,7 @@ export class RpcResponder {
     if (read === null) return false;
     switch (read.type) {
       case 'ping':
-        this.#stream().send(encodeRpcFrame('pong', read.id));
+        this.#stream().send(encodeRpcFrame('pong', read.id, this.#pongBody?.()));
         return true;
       case 'request':
         void this.#answer(read.id, read.body);

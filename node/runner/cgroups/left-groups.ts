@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { killGroup, removeGroup } from './control-group.ts';
 import { GROUP_FILES } from './group-files.ts';
@@ -45,6 +45,11 @@ function pidNamespace(): string {
 export function recordGroups(runnerFolder: string, prefixes: readonly string[]): void {
   const left = recordedPrefixes(runnerFolder).filter((prefix) => groupsOf(prefix).length > 0);
   writeFileSync(join(runnerFolder, FILE), [...prefixes, ...left].join('\n'), { mode: 0o600 });
+}
+
+/** The recorded groups are no longer this folder's, and stay as they are. */
+export function forgetGroups(runnerFolder: string): void {
+  rmSync(join(runnerFolder, FILE), { force: true });
 }
 
 /** Kills what runs in the groups of a dead runner process, and removes them. @returns the number of killed processes */

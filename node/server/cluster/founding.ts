@@ -196,10 +196,13 @@ async function once(folder: DataFolder, name: 'admin.token' | 'join.token', make
 }
 
 /** Addresses given in addition to the token are tried after those in it, which may belong to a node that is gone. */
-function joinTokenOf({ join }: NodeConfig): JoinToken | null {
-  const text = join.find((item) => item.startsWith(JOIN_TOKEN_PREFIX));
+function joinTokenOf(config: NodeConfig): JoinToken | null {
+  const text = config.join.find((item) => item.startsWith(JOIN_TOKEN_PREFIX));
   if (text === undefined) return null;
   const token = decodeJoinToken(text);
-  const others = join.filter((item) => !item.startsWith(JOIN_TOKEN_PREFIX));
-  return { ...token, addresses: [...token.addresses, ...others] };
+  return { ...token, addresses: [...token.addresses, ...joinAddressesOf(config)] };
+}
+
+export function joinAddressesOf({ join }: Pick<NodeConfig, 'join'>): readonly string[] {
+  return join.filter((item) => !item.startsWith(JOIN_TOKEN_PREFIX));
 }

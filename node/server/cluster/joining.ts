@@ -149,7 +149,8 @@ async function answerJoin(parts: JoinParts, from: NodeId, request: JoinRequest):
     await replica.propose(SYSTEM, [{ kind: 'useJoinToken', id: request.token, hash, node: from, addresses, version }]),
   );
   // The former member is removed first, because a voter that never responds again makes every majority harder to reach.
-  if (succession !== null && succession.former !== from) await removeFormer(replica, succession.former);
+  if (succession !== null && succession.former !== from && !isRunning(network, succession.former))
+    await removeFormer(replica, succession.former);
   await changeRole(replica, from, 'learner');
   // This is checked again, because only now this member has certainly applied every earlier membership change.
   refuseVoter(replica, from);
@@ -203,6 +204,11 @@ export async function join(
 function mayBeTemporary(error: unknown): error is Fault | Rejection {
   if (error instanceof Fault) return error.retryable;
   return error instanceof Rejection && (error.code === 'changeInProgress' || error.code === 'wrongCluster');
+}
+
+/** A former member that still runs is the original of a copied data folder, and stays. */
+function isRunning(network: PeerNetwork, member: NodeId): boolean {
+  return member === network.self || network.connected().includes(member);
 }
 
 async function removeFormer(replica: Replica, former: NodeId): Promise<void> {

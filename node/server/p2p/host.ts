@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
-import type { Connection, PrivateKey, Stream } from '@libp2p/interface';
+import type { Connection, PrivateKey, Stream, StreamHandler } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
@@ -21,11 +21,13 @@ import { RpcMetrics, RpcResponder } from '../../platform/libp2p/rpc-channel.ts';
 import { TrafficMeter } from '../../platform/libp2p/traffic.ts';
 import type { Address } from '../../platform/net/address.ts';
 import { CapacityGossip } from './capacity-gossip.ts';
+import { CopyCheck, type Witness } from './copy-check.ts';
 import { requestJoin, type JoinHandler, JoinResponder } from './join-protocol.ts';
 import type { ConnectHandler, NetworkStats, PeerNetwork } from './network.ts';
 import { LinkMetrics, PeerLink } from './peer-link.ts';
 import { type PeerSession, raftBuffers, rpcBuffers } from './peer-session.ts';
 import { PeerFinder } from './redial.ts';
+import { SeedDialer } from './seed-dialer.ts';
 
 export interface PeerNetworkDependencies {
   readonly logger: Logger;
@@ -34,12 +36,16 @@ export interface PeerNetworkDependencies {
   readonly clusterKey: ClusterKeySource;
   readonly clusterId: string;
   readonly registry?: Registry;
+  /** Absent: this node neither checks for copies of members nor is checked. */
+  readonly witness?: Witness;
 }
 
 export interface PeerNetworkOptions {
   readonly listen: Address;
   /** Multiaddrs or HOST:PORT; empty: the bound addresses. */
   readonly advertise: readonly string[];
+  /** Addresses at which members may listen, besides those that `setMembers` names. */
+  readonly seeds?: readonly string[];
   readonly limits?: Partial<NetworkLimits>;
 }
 
@@ -52,7 +58,7 @@ export async function createPeerNetwork(
   options: PeerNetworkOptions,
 ): Promise<PeerNetwork> {
   const limits = withLimits(options.limits ?? {});
-  const { privateKey, clusterKey, clusterId, registry } = dependencies;
+  const { privateKey, clusterKey, clusterId, registry, witness } = dependencies;
   const logger = dependencies.logger.child({ part: 'p2p' });
   const protocols = clusterProtocols(clusterId);
   const gate = new Gate({ logger, registry }, limits);
@@ -61,7 +67,10 @@ export async function createPeerNetwork(
     { logger, privateKey, clusterKey, protocols, gate },
     { listen: options.listen, announce, limits },
   );
-  const network = new Libp2pNetwork({ host, gate, protocols, logger, registry }, { announce, limits });
+  const network = new Libp2pNetwork(
+    { host, gate, protocols, logger, registry, witness },
+    { announce, seeds: options.seeds ?? [], limits },
+  );
   await network.serve();
   return network;
 }
@@ -81,6 +90,8 @@ class Libp2pNetwork implements PeerNetwork {
   readonly #bulk: BulkConnections;
   readonly #gossip: CapacityGossip;
   readonly #joins: JoinResponder;
+  readonly #copies: CopyCheck | null;
+  readonly #seeds: SeedDialer;
   readonly #links = new Map<NodeId, PeerLink>();
   readonly #listeners: ((peer: NodeId, state: 'up' | 'down') => void)[] = [];
   readonly #handlers = new Map<Channel, (from: NodeId, body: Uint8Array) => Promise<Uint8Array>>();
@@ -96,11 +107,16 @@ class Libp2pNetwork implements PeerNetwork {
       readonly protocols: ClusterProtocols;
       readonly logger: Logger;
       readonly registry: Registry | undefined;
+      readonly witness: Witness | undefined;
     },
-    options: { readonly announce: readonly Multiaddr[]; readonly limits: NetworkLimits },
+    options: {
+      readonly announce: readonly Multiaddr[];
+      readonly seeds: readonly string[];
+      readonly limits: NetworkLimits;
+    },
   ) {
-    const { host, gate, protocols, logger, registry } = dependencies;
-    const { limits } = options;
+    const { host, gate, protocols, logger, registry, witness } = dependencies;
+    const { seeds, limits } = options;
     this.self = host.peerId.toString() as NodeId;
     this.#host = host;
     this.#gate = gate;
@@ -117,19 +133,32 @@ class Libp2pNetwork implements PeerNetwork {
       [...this.#links.values()].flatMap(({ session }) => session?.connection ?? []);
     this.#gossip = new CapacityGossip({ host, gate, topic: protocols.capacityTopic, logger, connections }, limits);
     this.#joins = new JoinResponder(this.#joinParts(), limits);
+    const checking = { protocol: protocols.position, logger, onRefused: () => void this.close() };
+    this.#copies = witness === undefined ? null : new CopyCheck({ ...checking, witness }, limits);
+    this.#seeds = new SeedDialer({ host, links: this.#links, logger }, { seeds, limits });
   }
 
   async serve(): Promise<void> {
-    const { raft, channels, bytes, duplex, join } = this.#protocols;
+    const { raft, channels, bytes, duplex, join, position } = this.#protocols;
     const { streamsPerProtocol, openStreamsPerPeer } = this.#limits;
     const many = { maxInboundStreams: streamsPerProtocol, maxOutboundStreams: streamsPerProtocol };
     const bulk = { maxInboundStreams: openStreamsPerPeer, maxOutboundStreams: openStreamsPerPeer };
-    const guard = (protocol: string, accept: (stream: Stream, connection: Connection) => void, limit: typeof many) =>
+    const guard = (protocol: string, accept: StreamHandler, limit: typeof many) =>
       this.#host.handle(protocol, this.#gate.guard(protocol, accept), limit);
     this.#host.addEventListener('connection:open', ({ detail }) => this.#gate.admit(detail));
-    await guard(raft, (stream, connection) => this.#acceptRaft(stream, connection), many);
+    const copies = this.#copies;
+    if (copies !== null) await guard(position, (stream, from) => void copies.answer(stream, from), many);
+    await guard(
+      raft,
+      this.#unlessCopy((stream, from) => this.#acceptRaft(stream, from)),
+      many,
+    );
     for (const channel of ['control', 'dispatch'] as const) {
-      await guard(channels[channel], (stream, from) => this.#acceptChannel(channel, stream, from), many);
+      await guard(
+        channels[channel],
+        this.#unlessCopy((stream, from) => this.#acceptChannel(channel, stream, from)),
+        many,
+      );
     }
     await guard(bytes, (stream, connection) => this.#acceptBytes(stream, connection), bulk);
     await guard(duplex, (stream, connection) => this.#acceptDuplex(stream, connection), bulk);
@@ -159,6 +188,7 @@ class Libp2pNetwork implements PeerNetwork {
       this.#links.set(peer, link);
       link.start();
     }
+    this.#seeds.start();
   }
 
   dropStrangers(): void {
@@ -271,6 +301,7 @@ class Libp2pNetwork implements PeerNetwork {
 
   async #shutDown(): Promise<void> {
     const reason = new Error('this node is stopping');
+    this.#seeds.stop();
     this.#gossip.close();
     this.#gate.close();
     for (const link of this.#links.values()) link.stop(reason);
@@ -308,6 +339,7 @@ class Libp2pNetwork implements PeerNetwork {
         protocols: this.#protocols,
         bulk: this.#bulk,
         finder: this.#finder,
+        copies: this.#copies,
         meter: this.#meter,
         rpcMetrics: this.#rpcMetrics,
         logger: this.#logger,
@@ -326,6 +358,15 @@ class Libp2pNetwork implements PeerNetwork {
     for (const listener of this.#listeners) listener(peer, state);
   }
 
+  /** A peer uses no other protocol until its ping on the control stream is answered, so a copy gets no further. */
+  #unlessCopy(accept: StreamHandler): StreamHandler {
+    const copies = this.#copies;
+    if (copies === null) return accept;
+    return async (stream, connection) => {
+      if ((await copies.accepts(connection)) && stream.status === 'open') await accept(stream, connection);
+    };
+  }
+
   #acceptRaft(stream: Stream, connection: Connection): void {
     const from = connection.remotePeer.toString() as NodeId;
     this.#frames(stream, connection, raftBuffers(this.#limits), () => (frame) => {
@@ -336,11 +377,13 @@ class Libp2pNetwork implements PeerNetwork {
 
   #acceptChannel(channel: Channel, stream: Stream, connection: Connection): void {
     const from = connection.remotePeer.toString() as NodeId;
+    const copies = channel === 'control' ? this.#copies : null;
     this.#frames(stream, connection, rpcBuffers(this.#limits), (framed) => {
       const responder = new RpcResponder(
         {
           stream: () => framed(),
           handle: (body) => this.#answer(channel, from, body),
+          pongBody: copies === null ? undefined : () => copies.encodePosition(),
           onBug: (error) => this.#logger.error({ from, channel, err: error }, 'a bug in the handler of a request'),
         },
         this.#limits,

@@ -8,6 +8,7 @@ import type { ClusterProtocols } from '../../platform/libp2p/protocols.ts';
 import type { RpcMetrics } from '../../platform/libp2p/rpc-channel.ts';
 import type { TrafficMeter } from '../../platform/libp2p/traffic.ts';
 import { collectedMetrics } from '../observability/collected-metrics.ts';
+import type { CopyCheck } from './copy-check.ts';
 import type { NetworkStats } from './network.ts';
 import { PeerSession } from './peer-session.ts';
 import { type PeerFinder, Redial } from './redial.ts';
@@ -18,6 +19,8 @@ export interface PeerLinkDependencies {
   readonly protocols: ClusterProtocols;
   readonly bulk: BulkConnections;
   readonly finder: PeerFinder;
+  /** Null: every connection is accepted. */
+  readonly copies: Pick<CopyCheck, 'accepts' | 'observePong'> | null;
   readonly meter: TrafficMeter;
   readonly rpcMetrics: RpcMetrics;
   readonly logger: Logger;
@@ -134,7 +137,7 @@ export class PeerLink {
   }
 
   #open(connection: Connection): void {
-    const { protocols, meter, rpcMetrics, logger, random } = this.#dependencies;
+    const { protocols, copies, meter, rpcMetrics, logger, random } = this.#dependencies;
     const session: PeerSession = new PeerSession(
       {
         connection,
@@ -143,7 +146,8 @@ export class PeerLink {
         rpcMetrics,
         logger,
         random,
-        onReady: () => this.#ready(session),
+        onReady: () => void this.#ready(session),
+        onPong: (body) => copies?.observePong(connection, body),
         onForeign: () => this.#foreign(),
         onDead: (reason) => this.#dead(session, reason),
       },
@@ -163,8 +167,9 @@ export class PeerLink {
     );
   }
 
-  #ready(session: PeerSession): void {
-    if (this.#opening !== session) return;
+  async #ready(session: PeerSession): Promise<void> {
+    const isAccepted = (await this.#dependencies.copies?.accepts(session.connection)) ?? true;
+    if (!isAccepted || this.#opening !== session) return;
     this.#opening = null;
     this.#foreignAnswers = 0;
     this.#redial.reset();

@@ -18,6 +18,8 @@ export interface PeerSessionDependencies {
   readonly random: () => number;
   /** The peer responded on the control stream, so both sides consider each other members. Called once. */
   readonly onReady: () => void;
+  /** Called with the body of each answer to a ping on the control stream. */
+  readonly onPong?: (body: Uint8Array) => void;
   /** The peer answers, but does not know this cluster's control protocol. Called for every attempt. */
   readonly onForeign: () => void;
   /** The connection is no longer usable. Called once. */
@@ -93,7 +95,7 @@ export class PeerSession {
         channel,
         stream: () => stream.current,
         metrics: this.#dependencies.rpcMetrics,
-        onPong: () => this.#pong(channel),
+        onPong: (body) => this.#pong(channel, body),
       },
       this.#limits,
     );
@@ -162,10 +164,11 @@ export class PeerSession {
     this.#callers.control.rpc.ping();
   }
 
-  #pong(channel: Channel): void {
+  #pong(channel: Channel, body: Uint8Array): void {
     this.#callers[channel].stream.resetBackoff();
     if (channel !== 'control' || this.#ended) return;
     this.#unanswered = 0;
+    this.#dependencies.onPong?.(body);
     // A refused Raft stream causes no error here. The answer to a ping proves that the peer accepts this node.
     if (this.#raft.current !== null) this.#raft.resetBackoff();
     if (this.#ready) return;

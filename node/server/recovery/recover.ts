@@ -137,6 +137,7 @@ async function recover(folder: DataFolder, log: LogStore, survivor: Survivor): P
   await folder.removeSecret('introduction.json');
   await folder.removeSecret('removed.json');
   await folder.removeSecret('wrong-state.json');
+  await folder.removeSecret('copied.json');
   const end = { index: lastIndex, term: Math.max(log.loaded.hardState.term, survivor.lastTerm) };
   const fork = forkCluster({ self: nodeId, clusterId, secrets: 'keep' }, end, commitIndex);
   await log.persist({ seq: 1, truncateFrom: null, snapshot: null, messages: [], ...fork });

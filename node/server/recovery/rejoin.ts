@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { copyFile, mkdir, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PrivateKey } from '@libp2p/interface';
@@ -9,6 +10,7 @@ import { storageError } from '../../platform/fs/storage-error.ts';
 import { createNodeKey, decodeNodeKey, encodeNodeKey, nodeIdOf, signAs } from '../../platform/libp2p/identity.ts';
 import { decodeJoinToken, type JoinToken } from '../p2p/join-token.ts';
 import { type DataFolder, openNodeFolder } from '../storage/data-folder.ts';
+import { COPIED_FILE } from './copied-folder.ts';
 import { type Succession, successionText } from './succession.ts';
 
 /**
@@ -20,7 +22,7 @@ const rejoiningSchema = z.strictObject({
   token: z.string(),
   /** The new key, as in `node.key`. */
   nodeKey: z.string(),
-  /** Null if the old key cannot sign the succession. The old member must then be removed manually. */
+  /** Null if the old key cannot sign the succession, or is that of a copy. The old member then stays. */
   succession: z.strictObject({ former: z.string().transform((id) => id as NodeId), proof: z.string() }).nullable(),
   /** The folder inside the data folder for the old files. */
   aside: z.string(),
@@ -28,15 +30,17 @@ const rejoiningSchema = z.strictObject({
 type Rejoining = z.infer<typeof rejoiningSchema>;
 
 export interface PreparedRejoin {
-  /** Null if its key cannot be read. The old member must then be removed manually. */
+  /** The member that is removed. Null if its key cannot be read, or if the folder is a copy. */
   readonly former: NodeId | null;
+  /** The original may still run, so only the operator may remove it. */
+  readonly isCopy: boolean;
   readonly nodeId: NodeId;
   /** The folder with the old files. */
   readonly aside: string;
 }
 
 /** The files of the data folder that a new node must not use. */
-const SET_ASIDE = ['log', 'state', 'introduction.json', 'removed.json', 'wrong-state.json'] as const;
+const SET_ASIDE = ['log', 'state', 'introduction.json', 'removed.json', 'wrong-state.json', COPIED_FILE] as const;
 
 /**
  * Prepares the folder of a stopped node, so that it starts as a new node of the same cluster. Nothing is deleted.
@@ -58,7 +62,9 @@ export async function prepareRejoin(
     await folder.writeSecret('rejoin.json', JSON.stringify({ ...rejoining, token: text } satisfies Rejoining));
     await finishRejoin(folder);
     const nodeId = nodeIdOf(decodeNodeKey(Buffer.from(rejoining.nodeKey, 'base64url')));
-    return { former: rejoining.succession?.former ?? null, nodeId, aside: join(dataDir, rejoining.aside) };
+    const aside = join(dataDir, rejoining.aside);
+    const isCopy = existsSync(join(aside, COPIED_FILE));
+    return { former: rejoining.succession?.former ?? null, isCopy, nodeId, aside };
   } finally {
     await folder.close();
   }
@@ -67,7 +73,7 @@ export async function prepareRejoin(
 type Decision = Omit<Rejoining, 'token'>;
 
 async function decide(folder: DataFolder, { clusterId }: JoinToken): Promise<Decision> {
-  const former = await readFormerKey(folder);
+  const former = (await folder.readSecret(COPIED_FILE)) === null ? await readFormerKey(folder) : null;
   const key = await createNodeKey();
   return {
     nodeKey: Buffer.from(encodeNodeKey(key)).toString('base64url'),

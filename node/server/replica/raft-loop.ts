@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import type { RaftOptions, StoredState } from '../../../raft/config.ts';
 import type { Effects, Input, PersistRequest, Refusal, RoleChange } from '../../../raft/effects.ts';
 import { Raft } from '../../../raft/raft.ts';
-import type { Entry, Index, Message, RequestId, SnapshotMeta, Term } from '../../../raft/types.ts';
+import type { Entry, HardState, Index, Message, RequestId, SnapshotMeta, Term } from '../../../raft/types.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { TimingConfig } from '../config/config.ts';
@@ -51,6 +51,7 @@ export class RaftLoop {
   readonly #clock: TickClock;
   /** Null when reads do not depend on a lease. */
   readonly #watch: TickWatch | null;
+  #ballot: Pick<HardState, 'term' | 'vote'>;
   #persisting: { readonly since: number; reportedAt: number | null }[] = [];
   #requests = 0;
   #restoring: Index | null = null;
@@ -64,6 +65,7 @@ export class RaftLoop {
     this.#dependencies = dependencies;
     this.#timing = options.timing;
     this.#listener = listener;
+    this.#ballot = options.stored.hardState;
     const { electionTicks, reads } = options.raft;
     this.#watch = reads === 'lease' ? new TickWatch({ tickMs: options.timing.tickMs, electionTicks }) : null;
     this.#raft = new Raft(
@@ -90,6 +92,11 @@ export class RaftLoop {
   /** The index of the snapshot that replaced the log and that the state does not include yet. */
   get restoring(): Index | null {
     return this.#restoring;
+  }
+
+  /** The term and vote that are durable. Those of the core may be ahead. */
+  get ballot(): Pick<HardState, 'term' | 'vote'> {
+    return this.#ballot;
   }
 
   get persistInFlight(): boolean {
@@ -207,6 +214,7 @@ export class RaftLoop {
     this.#persisting.push(running);
     try {
       await this.#dependencies.log.persist(request);
+      this.#ballot = request.hardState ?? this.#ballot;
       this.#persisting = this.#persisting.filter((other) => other !== running);
       if (this.#stopped) return;
       for (const message of request.messages) this.#send(message);

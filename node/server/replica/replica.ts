@@ -21,6 +21,7 @@ import type { Command, CommandResult } from '../../../src/state/proposal.ts';
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { TimingConfig } from '../config/config.ts';
+import type { LogPosition } from '../p2p/log-position.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { LogStore, SnapshotInbox, StateStore } from '../storage/ports.ts';
 import { Applier, loadState } from './applier.ts';
@@ -202,6 +203,13 @@ export class Replica {
 
   get consensus(): RaftLoop['core'] {
     return this.#loop.core;
+  }
+
+  /** A node applies only entries that are committed and on its own disk. */
+  get position(): LogPosition {
+    const { ballot, core } = this.#loop;
+    const { session } = this.#dependencies;
+    return { session, term: ballot.term, vote: ballot.vote, index: this.#applier.applied, lastIndex: core.lastIndex };
   }
 
   get leader(): NodeId | null {

@@ -15,7 +15,8 @@ export const PREVIOUS_SETTINGS_FILE = 'previous-settings.json';
  * Readable by their owner only. `cluster.key`: the pre-shared key of the cluster's network; `other-keys.json`: its
  * other keys, after a rotation or a restore; `introduction.json`: the
  * members that accepted this node; `removed.json`: this node was removed from its cluster permanently;
- * `wrong-state.json`: its state differs from that of the majority; `rejoin.json`: how it joins again at its next start.
+ * `wrong-state.json`: its state differs from that of the majority; `copied.json`: a member has refused this folder as
+ * a copy; `rejoin.json`: how it joins again at its next start.
  */
 export type SecretName =
   | 'node.key'
@@ -26,6 +27,7 @@ export type SecretName =
   | 'introduction.json'
   | 'removed.json'
   | 'wrong-state.json'
+  | 'copied.json'
   | 'rejoin.json'
   | typeof SETTINGS_FILE
   | typeof PREVIOUS_SETTINGS_FILE;

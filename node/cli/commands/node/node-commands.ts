@@ -36,7 +36,10 @@ const NODE_FLAGS = defineFlags({
   '--grpc <HOST:PORT>': 'listen address of the gRPC services (default: 127.0.0.1:8752)',
   '--grpc-tls-cert <FILE>': 'TLS certificate chain of the gRPC services, in PEM (default: no TLS)',
   '--grpc-tls-key <FILE>': 'private key for --grpc-tls-cert',
-  '--join <TOKEN>': { help: 'join a cluster with this join token, or read the token from @FILE', repeatable: true },
+  '--join <TOKEN>': {
+    help: 'join a cluster with this token or the one in @FILE; with HOST:PORT, look for a member there',
+    repeatable: true,
+  },
   '--bootstrap': 'create a new cluster in an empty data folder',
   '--no-print-tokens':
     'print the files with the tokens of a new cluster instead of the tokens, for output that is logged',

@@ -1,5 +1,5 @@
 import { readJoinToken } from '../../../server/config/sources.ts';
-import { prepareRejoin } from '../../../server/recovery/rejoin.ts';
+import { type PreparedRejoin, prepareRejoin } from '../../../server/recovery/rejoin.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import type { REJOIN } from './node-commands.ts';
@@ -12,15 +12,18 @@ export const rejoin: Action<typeof REJOIN> = async (context, _, options) => {
       ? (await connect(context, options).tokens.createForJoining()).token
       : await readJoinToken(options.join);
   const accepted = options.force === true ? 'anyCluster' : 'sameCluster';
-  const { former, nodeId, aside } = await prepareRejoin(dataDir, token, accepted);
-  const removal =
-    former === null
-      ? 'Its old key cannot be read. Remove the old ID at another node: `quorate cluster remove OLD_ID`.'
-      : `Its old ID, ${former}, is then removed from the cluster.`;
+  const prepared = await prepareRejoin(dataDir, token, accepted);
+  const { former, nodeId, aside } = prepared;
   const unchecked = `\nThe cluster has not checked the token yet. To try it first:  quorate doctor --data ${dataDir}`;
   const text = `Ready to join again as node ${nodeId}:  quorate up --data ${dataDir}${options.join === undefined ? '' : unchecked}
 
-${removal}
+${describeRemoval(prepared)}
 Its old data is in ${aside}; delete it once you are sure that it is not needed.`;
   return { value: { dataDir, former, nodeId, aside }, text };
 };
+
+function describeRemoval({ former, isCopy }: PreparedRejoin): string {
+  if (former !== null) return `Its old ID, ${former}, is then removed from the cluster.`;
+  if (isCopy) return 'The original of this copy stays a member. If it is gone, run `quorate cluster remove OLD_ID`.';
+  return 'Its old key cannot be read. Remove the old ID at another node: `quorate cluster remove OLD_ID`.';
+}

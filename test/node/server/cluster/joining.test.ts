@@ -1,10 +1,12 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { createNodeKey, nodeIdOf, signAs } from '../../../../node/platform/libp2p/identity.ts';
 import { encodeVersioned } from '../../../../node/platform/messages/member-protocol.ts';
 import { answerNonMember, requestStanding, join, tryJoin } from '../../../../node/server/cluster/joining.ts';
 import type { RefusedRequest } from '../../../../node/server/identity/access-notes.ts';
 import { hashSecret } from '../../../../node/server/identity/token-service.ts';
 import type { PeerNetwork } from '../../../../node/server/p2p/network.ts';
+import { successionText } from '../../../../node/server/recovery/succession.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
@@ -46,7 +48,12 @@ function setUp(asker: NodeId, onPropose: () => unknown = () => undefined) {
     changeMembership: async (...change: unknown[]) => void added.push(change),
   } as unknown as Replica;
   replica.state.removed.set(REMOVED, { index: 1 });
-  const here = { self: MEMBER, addresses: () => ['/ip4/127.0.0.1/tcp/2'] } as unknown as PeerNetwork;
+  const connected: NodeId[] = [];
+  const here = {
+    self: MEMBER,
+    connected: () => connected,
+    addresses: () => ['/ip4/127.0.0.1/tcp/2'],
+  } as unknown as PeerNetwork;
   const refusals: RefusedRequest[] = [];
   const parts = {
     replica,
@@ -58,7 +65,7 @@ function setUp(asker: NodeId, onPropose: () => unknown = () => undefined) {
   const network = {
     join: (_addresses: readonly string[], body: Uint8Array) => answerNonMember(parts, asker, body),
   } as unknown as PeerNetwork;
-  return { network, state, configuration, proposed, added, refusals, joinTokens: replica.state.joinTokens };
+  return { network, connected, state, configuration, proposed, added, refusals, joinTokens: replica.state.joinTokens };
 }
 
 describe('a node that asks whether it is a member', () => {
@@ -149,6 +156,17 @@ describe('a node that joins', () => {
     const request = { ...REQUEST, succession: { former: LEARNER, proof: 'forged' } };
     await expect(join({ network, logger, signal }, [], request)).rejects.toMatchObject({ code: 'joinRefused' });
     expect([proposed, added]).toEqual([[], []]);
+  });
+
+  it('does not replace a member that still runs, because the node was a copy of it', async () => {
+    const { network, connected, configuration, added } = setUp(STRANGER);
+    const key = await createNodeKey();
+    const former = nodeIdOf(key);
+    configuration.learners.push(former);
+    connected.push(former);
+    const proof = await signAs(key, successionText('', former, STRANGER));
+    await join({ network, logger, signal }, [], { ...REQUEST, succession: { former, proof } });
+    expect(added).toEqual([[STRANGER, 'learner']]);
   });
 });
 

@@ -2,6 +2,7 @@ import { type Logger, pino } from 'pino';
 import type { Registry } from 'prom-client';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
+import type { Witness } from '../../../../node/server/p2p/copy-check.ts';
 import { createPeerNetwork } from '../../../../node/server/p2p/host.ts';
 import { createNodeKey } from '../../../../node/platform/libp2p/identity.ts';
 import type { NetworkLimits } from '../../../../node/platform/libp2p/limits.ts';
@@ -21,6 +22,8 @@ export interface NetworkPlan {
   readonly limits?: Partial<NetworkLimits>;
   readonly registry?: Registry;
   readonly logger?: Logger;
+  readonly witness?: Witness;
+  readonly seeds?: readonly string[];
 }
 
 /** Networks on loopback that share a cluster's key and are closed with the test. */
@@ -36,10 +39,12 @@ export class TestCluster {
         clusterKey: plan.clusterKey ?? this.key,
         clusterId: plan.clusterId ?? CLUSTER_ID,
         ...(plan.registry === undefined ? {} : { registry: plan.registry }),
+        ...(plan.witness === undefined ? {} : { witness: plan.witness }),
       },
       {
         listen: { host: '127.0.0.1', port: plan.port ?? 0 },
         advertise: plan.advertise ?? [],
+        seeds: plan.seeds ?? [],
         ...(plan.limits === undefined ? {} : { limits: plan.limits }),
       },
     );

@@ -60,6 +60,13 @@ describe('a rejoin', () => {
     await folder.close();
   });
 
+  test('of a copy does not sign the replacement of its original', async () => {
+    const { path } = await nodeFolder();
+    await writeFile(join(path, 'copied.json'), '{}');
+    expect(await prepareRejoin(path, tokenOf())).toMatchObject({ former: null, isCopy: true });
+    expect(await readdir(path)).not.toContain('copied.json');
+  });
+
   test('that was interrupted at any step is completed at the next start, never with the old id and no log', async () => {
     const { path, nodeId: before } = await nodeFolder();
     const whole = join(path, '..', 'whole');

@@ -1,0 +1,39 @@
+import { z } from 'zod';
+import { count, nodeId, text } from '../../platform/messages/declarations.ts';
+
+/** What a member has on its disk and can never lose, because consensus relies on it. */
+export const promisesSchema = z.object({
+  term: count,
+  vote: nodeId.nullable(),
+  /** The entries up to here are committed, so no leader replaces them. */
+  index: count,
+});
+export type Promises = z.output<typeof promisesSchema>;
+
+/** How far the process of a member has come. */
+export const logPositionSchema = promisesSchema.extend({
+  /** Differs at each start of the member. */
+  session: text,
+  lastIndex: count,
+});
+export type LogPosition = z.output<typeof logPositionSchema>;
+
+/** `twin`: another process runs with the same id. `outdated`: the member had promised more than this process has. */
+export const copyKindSchema = z.enum(['twin', 'outdated']);
+export type CopyKind = z.output<typeof copyKindSchema>;
+
+/**
+ * Whether a process lacks what its member has promised. No restart or crash leads to this.
+ * @param promises must have been known before the position was requested
+ */
+export function breaksPromises({ term, vote, lastIndex }: LogPosition, promises: Promises): boolean {
+  if (lastIndex < promises.index || term < promises.term) return true;
+  return term === promises.term && promises.vote !== null && vote !== promises.vote;
+}
+
+/** The result is the same in whichever order the promises of a member arrive. */
+export function mergePromises(one: Promises, other: Promises): Promises {
+  const isOtherLater = other.term > one.term || (other.term === one.term && one.vote === null);
+  const { term, vote } = isOtherLater ? other : one;
+  return { term, vote, index: Math.max(one.index, other.index) };
+}
