@@ -25,7 +25,7 @@ export interface DispatchDependencies {
   readonly duties: LeaderDuties;
   readonly blobs: Pick<BlobClient, 'bulkAddresses' | 'handOver'>;
   readonly waits: Pick<InputWaits, 'reasonOf'>;
-  readonly workerAttempts: Pick<WorkerAttempts, 'hasSession' | 'waitHere'>;
+  readonly workerAttempts: Pick<WorkerAttempts, 'hasSession' | 'waitHere' | 'livePlaceHere'>;
   readonly upgrades: Pick<UpgradeService, 'prepareHere'>;
   readonly keys: Pick<KeyService, 'answer'>;
   readonly comparison: StateComparison;
@@ -98,6 +98,8 @@ async function handleDispatch(
     }
     case 'hasSession':
       return workerAttempts.hasSession(request.worker);
+    case 'probeWorker':
+      return await workerAttempts.livePlaceHere(request.worker);
     case 'checkPool':
       return await pools.checks.checkHere(request);
     case 'prepareLevel':

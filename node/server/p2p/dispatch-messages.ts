@@ -129,6 +129,8 @@ export const DISPATCH = new MemberProtocol([
   ),
   /** To any member: whether it has the session of a worker. */
   defineCall('hasSession', z.object({ worker: nodeId }), z.boolean()),
+  /** To any member: the place of a worker that answers on a session there. */
+  defineCall('probeWorker', z.object({ worker: nodeId }), text.nullable()),
   /** To a member with the engine: the dry run of a pool's file, which is JSON. */
   defineCall(
     'checkPool',

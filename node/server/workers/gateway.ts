@@ -20,6 +20,7 @@ import { GatewayMetrics } from './gateway-metrics.ts';
 import { ReportBatcher } from './report-batcher.ts';
 import { SessionAdmission } from './session-admission.ts';
 import type { WorkerLogs } from './worker-logs.ts';
+import type { WorkerPlaces } from './worker-places.ts';
 import { WorkerReports, type WorkerReportsDependencies } from './worker-reports.ts';
 import { type LeaseTiming, workerLease } from './worker-lease.ts';
 
@@ -37,6 +38,7 @@ export interface GatewayDependencies
   readonly self: NodeId;
   readonly replica: FeedDependencies['replica'] & Pick<Replica, 'propose'>;
   readonly credentials: Pick<WorkerCredentials, 'authenticate' | 'catchUp'>;
+  readonly places: Pick<WorkerPlaces, 'admit'>;
   readonly renewals: Pick<LeaseBatcher, 'renew'>;
   readonly quorum: Pick<QuorumContact, 'loss'>;
   readonly logs: Pick<WorkerLogs, 'append' | 'complete'>;
@@ -49,6 +51,8 @@ export interface GatewayDependencies
 class Session {
   /** Its id as a runner, from its credential. */
   readonly id: NodeId;
+  /** Null for a worker before version 0.5. */
+  readonly place: string | null;
   readonly connection: Connection<Session>;
   phase: 'new' | 'greeting' | 'open' = 'new';
   clockOffsetMs = 0;
@@ -57,13 +61,14 @@ class Session {
   renewing = 0;
   reviewsUntilPing = PING_MS / REVIEW_MS;
 
-  constructor(id: NodeId, connect: (session: Session) => Connection<Session>) {
+  constructor(id: NodeId, place: string | null, connect: (session: Session) => Connection<Session>) {
     this.id = id;
+    this.place = place;
     this.connection = connect(this);
   }
 }
 
-export type WorkerSession = Readonly<Pick<Session, 'version' | 'connection'>>;
+export type WorkerSession = Readonly<Pick<Session, 'version' | 'place' | 'connection'>>;
 
 /** The sessions of the workers that are connected to this member. Nothing here has to move with a worker. */
 export class Gateway {
@@ -113,15 +118,21 @@ export class Gateway {
   /**
    * Begins the session of the worker with this token.
    * @param upgrade called once the worker is admitted
-   * @throws Rejection `unauthenticated`, NotAdmitted; Fault
+   * @param places as in `PLACES_HEADER`
+   * @throws Rejection `unauthenticated`, `conflict`, NotAdmitted; Fault
    */
-  async accept(bearer: string | null, upgrade: () => Promise<WebSocket>): Promise<void> {
+  async accept(
+    bearer: string | null,
+    upgrade: () => Promise<WebSocket>,
+    places: readonly string[] = [],
+  ): Promise<void> {
     let id: NodeId | null = null;
     try {
       ({ id } = await this.#dependencies.credentials.authenticate(bearer));
       if (this.#stopping !== null) throw this.#stopping;
       this.#admission.admit(id);
-      this.#begin(id, await upgrade());
+      if (places.length > 0) await this.#dependencies.places.admit(id, places);
+      this.#begin(id, places.at(-1) ?? null, await upgrade());
     } catch (error) {
       this.#metrics.refused(id, 'connect', error);
       throw error;
@@ -148,10 +159,10 @@ export class Gateway {
     for (const { connection } of this.#sessions.values()) connection.close(this.#stopping);
   }
 
-  #begin(id: NodeId, socket: WebSocket): void {
+  #begin(id: NodeId, place: string | null, socket: WebSocket): void {
     const replaced = new Rejection('conflict', 'a newer session of this worker has replaced this one');
     this.#sessions.get(id)?.connection.close(replaced);
-    const session = new Session(id, (peer) => this.#connect(peer, socket));
+    const session = new Session(id, place, (peer) => this.#connect(peer, socket));
     const { connection } = session;
     this.#sessions.set(id, session);
     connection.signal.addEventListener('abort', () => {
@@ -165,7 +176,8 @@ export class Gateway {
 
   #connect(peer: Session, socket: WebSocket): Connection<Session> {
     const admit = (name: string): void => {
-      if (!this.#hasCredential(peer)) throw credentialEnded();
+      const loss = this.#credentialLoss(peer);
+      if (loss !== null) throw loss;
       if (peer.phase === (name === core.hello.name ? 'new' : 'open')) return;
       throw new Rejection('wrongState', 'a session begins with one hello, and waits for its answer');
     };
@@ -241,15 +253,17 @@ export class Gateway {
     }
   }
 
-  #hasCredential({ id }: Session): boolean {
-    return this.#dependencies.replica.state.workerCredentials.has(id);
+  /** Why the session may no longer use its credential; null if it may. */
+  #credentialLoss({ id, place }: Session): Rejection | null {
+    const credential = this.#dependencies.replica.state.workerCredentials.get(id);
+    if (credential === undefined)
+      return new Rejection('unauthenticated', 'this worker has left, was lost for too long, or its token was revoked');
+    if (place === null || (credential.place ?? place) === place) return null;
+    return new Rejection('conflict', 'a copy of the data folder has replaced this worker while it did not answer');
   }
 
   #checkCredential(session: Session): void {
-    if (!this.#hasCredential(session)) session.connection.close(credentialEnded());
+    const loss = this.#credentialLoss(session);
+    if (loss !== null) session.connection.close(loss);
   }
-}
-
-function credentialEnded(): Rejection {
-  return new Rejection('unauthenticated', 'this worker has left, was lost for too long, or its token was revoked');
 }

@@ -8,6 +8,7 @@ import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import { defineStream, nodeId } from '../../platform/messages/declarations.ts';
 import { MemberProtocol } from '../../platform/messages/member-protocol.ts';
 import { execRequest, type MemberExec, relayExec } from '../../worker/exec/exec-here.ts';
+import { probe } from '../../worker/protocol/core.ts';
 import { attemptWait, exec } from '../../worker/protocol/streams.ts';
 import type { SessionLocator } from '../leader/session-locator.ts';
 import { dispatch } from '../p2p/dispatch-messages.ts';
@@ -20,11 +21,14 @@ const SEARCH_PAUSE_MS = 250;
 /** How long a worker has to say what an attempt waits for, and a member to pass that on. */
 const ANSWER_MS = { worker: 1_000, member: 1_500 } as const;
 
+/** The same for a sign of life. */
+const PROBE_MS = { worker: 3_000, member: 4_000 } as const;
+
 const WORKER_EXEC = new MemberProtocol([defineStream('workerExec', execRequest.extend({ worker: nodeId }))]);
 
 export interface WorkerAttemptsDependencies {
   readonly self: NodeId;
-  readonly network: Pick<PeerNetwork, 'request' | 'connect'>;
+  readonly network: Pick<PeerNetwork, 'request' | 'connect' | 'connected'>;
   readonly locator: Pick<SessionLocator, 'locate'>;
 }
 
@@ -86,6 +90,24 @@ export class WorkerAttempts {
   async waitHere(worker: NodeId, attempt: AttemptKey): Promise<string | null> {
     const answer = this.#sessionOf(worker)?.connection.call(attemptWait, attempt, { timeoutMs: ANSWER_MS.worker });
     return (await answer?.catch(() => null))?.reason ?? null;
+  }
+
+  /** The places from which this worker answers now. All members are asked, because a new leader knows no sessions. */
+  async livePlaces(worker: NodeId): Promise<readonly string[]> {
+    const { network } = this.#dependencies;
+    const ask = (member: NodeId) => dispatch(network, member, { kind: 'probeWorker', worker }, PROBE_MS.member);
+    const answers = await Promise.allSettled([this.livePlaceHere(worker), ...network.connected().map(ask)]);
+    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? (answer.value ?? []) : []));
+  }
+
+  /** Null if the worker has no session at this member, or does not answer on it. */
+  async livePlaceHere(worker: NodeId): Promise<string | null> {
+    const session = this.#sessionOf(worker);
+    if (session === undefined) return null;
+    return await session.connection.call(probe, {}, { timeoutMs: PROBE_MS.worker }).then(
+      () => session.place,
+      () => null,
+    );
   }
 
   #openHere(worker: NodeId, request: MemberExec): Duplex {

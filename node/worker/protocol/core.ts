@@ -10,7 +10,7 @@ import { isAttemptEnd } from '../../../src/state/admission/field-checks.ts';
 import { count, defineCall, defineNotification, noFields } from '../../platform/messages/declarations.ts';
 import type { ReportResult, RevealedSecret } from '../control/control.ts';
 
-/** The messages with which a worker gets its jobs and reports on them. All calls go to the member. */
+/** The messages with which a worker gets its jobs and reports on them. All calls but `probe` go to the member. */
 
 /** A member serves the versions from `oldest` on. New calls and fields need no new version. */
 export const PROTOCOL_VERSIONS = { oldest: 1, current: 1 } as const;
@@ -143,6 +143,9 @@ export const renew = defineCall('renew', z.object({ incarnation }), z.enum(['ren
 
 /** Answered once the assignments include every decision from before the call. */
 export const catchUp = defineCall('catchUp', noFields, noFields);
+
+/** From the member. An answer shows that the worker is still running. */
+export const probe = defineCall('probe', noFields, noFields);
 
 /** The cluster assigns no further jobs to this runner process. */
 export const stop = defineCall('stop', z.object({ incarnation }), noFields);

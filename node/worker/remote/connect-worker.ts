@@ -22,7 +22,7 @@ export interface ConnectedWorker {
 /**
  * Connects a worker whose credential is admitted, and resolves once it knows its jobs.
  * @param signal ends the attempts to make the first connection
- * @throws Rejection `unauthenticated`; Fault `peerUnreachable`, `stopping`
+ * @throws Rejection `unauthenticated`, `conflict` for a copy; Fault `peerUnreachable`, `stopping`
  */
 export async function connectWorker(
   dependencies: { readonly addresses: MemberAddresses; readonly logger: Logger },
@@ -36,6 +36,7 @@ export async function connectWorker(
     },
   });
   session.handlers.onNotification(core.assignments, (update) => assignments.update(update));
+  session.handlers.onCall(core.probe, () => ({}));
   const abort = (): void => session.close();
   if (signal?.aborted === true) abort();
   signal?.addEventListener('abort', abort);

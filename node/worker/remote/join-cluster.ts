@@ -6,6 +6,7 @@ import {
   type WorkerCredential,
 } from '../../../src/access/worker-credential.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import { withPlace } from '../protocol/places.ts';
 import { type ConnectedWorker, connectWorker } from './connect-worker.ts';
 import { admit } from './link/admit.ts';
 import type { MemberAddresses } from './link/member-addresses.ts';
@@ -14,7 +15,7 @@ import type { WorkerFolder } from './worker-folder.ts';
 
 export interface JoinDependencies {
   readonly addresses: MemberAddresses;
-  readonly folder: Pick<WorkerFolder, 'found' | 'store' | 'forget'>;
+  readonly folder: Pick<WorkerFolder, 'found' | 'place' | 'store' | 'forget'>;
   readonly logger: Logger;
 }
 
@@ -25,6 +26,12 @@ export interface JoinOptions extends WorkerLimits {
   readonly unreachableMs: number;
   readonly apiPort: number;
   readonly signal: AbortSignal;
+}
+
+/** A credential, with its places as in `PLACES_HEADER`. */
+interface Identity {
+  readonly credential: WorkerCredential;
+  readonly places: readonly string[];
 }
 
 export interface JoinedWorker extends ConnectedWorker {
@@ -38,52 +45,59 @@ export interface JoinedWorker extends ConnectedWorker {
 export async function joinCluster(dependencies: JoinDependencies, options: JoinOptions): Promise<JoinedWorker> {
   const { folder, logger } = dependencies;
   const { found } = folder;
-  const stored = parseWorkerCredential(found?.token ?? '');
-  if (found === null || stored === null) return joinAsNew(dependencies, options);
+  const credential = parseWorkerCredential(found?.token ?? '');
+  if (found === null || credential === null) return joinAsNew(dependencies, options);
   const { poolToken, apiPort } = options;
+  // The place is stored before the cluster learns it, so that this folder knows it after a crash.
+  const places = withPlace(found.places, folder.place);
+  if (apiPort !== found.apiPort || places !== found.places) await folder.store({ ...found, apiPort, places });
+  const stored = { credential, places };
   if (poolToken !== null && found.admittedWith === null) return joinAs(stored, dependencies, options);
-  if (apiPort !== found.apiPort) await folder.store({ ...found, apiPort });
   const joined = await connectAs(stored, dependencies, options).catch((error: unknown) => {
     if (!(error instanceof Rejection) || poolToken === null) throw error;
-    logger.info({ reason: error.message }, 'the stored credential has ended; joining as a new worker');
+    logger.info({ reason: error.message }, 'the stored credential cannot be used; joining as a new worker');
     return null;
   });
   // A credential that has ended is never admitted again, because it may have been stolen.
   if (joined === null) return joinAsNew(dependencies, options);
+  if (places.length > 1) await folder.store({ ...found, apiPort, places: [folder.place] });
   if (poolToken === null || hashOf(poolToken) === found.admittedWith) return joined;
   // The cluster refuses another token unless that has replaced the first.
   joined.session.close();
-  return joinAs(stored, dependencies, options);
+  return joinAs({ credential, places: [folder.place] }, dependencies, options).catch((error: unknown) => {
+    // A machine that was made from the image of another one comes with a token of its own.
+    if (!(error instanceof Rejection) || error.code !== 'conflict' || places.length === 1) throw error;
+    logger.info({ reason: error.message }, 'the stored credential cannot be used; joining as a new worker');
+    return joinAsNew(dependencies, options);
+  });
 }
 
 function joinAsNew(dependencies: JoinDependencies, options: JoinOptions): Promise<JoinedWorker> {
-  return joinAs(makeWorkerCredential(randomBytes(32)), dependencies, options);
+  const identity = { credential: makeWorkerCredential(randomBytes(32)), places: [dependencies.folder.place] };
+  return joinAs(identity, dependencies, options);
 }
 
 /** The credential is stored first, so that a crash does not use up a pool's token. */
-async function joinAs(
-  credential: WorkerCredential,
-  dependencies: JoinDependencies,
-  options: JoinOptions,
-): Promise<JoinedWorker> {
+async function joinAs(identity: Identity, dependencies: JoinDependencies, options: JoinOptions): Promise<JoinedWorker> {
   const { folder, logger } = dependencies;
   const { poolToken, apiPort } = options;
+  const { credential, places } = identity;
   const { id, token } = credential;
   if (poolToken === null)
     throw new Rejection('unauthenticated', 'a new worker needs the token of a pool: --token or QUORATE_TOKEN');
-  if (folder.found?.token !== token) await folder.store({ token, apiPort, admittedWith: null });
+  if (folder.found?.token !== token) await folder.store({ token, apiPort, places, admittedWith: null });
   const pool = await admit(dependencies, { ...options, poolToken, credential });
   logger.info({ id, pool }, 'the worker is admitted');
-  await folder.store({ token, apiPort, admittedWith: hashOf(poolToken) });
-  return connectAs(credential, dependencies, options);
+  await folder.store({ token, apiPort, places, admittedWith: hashOf(poolToken) });
+  return connectAs(identity, dependencies, options);
 }
 
 async function connectAs(
-  credential: WorkerCredential,
+  { credential, places }: Identity,
   dependencies: JoinDependencies,
   { signal, unreachableMs, remainingMs, maxJobs }: JoinOptions,
 ): Promise<JoinedWorker> {
-  const options = { token: credential.token, unreachableMs, remainingMs, maxJobs };
+  const options = { token: credential.token, places, unreachableMs, remainingMs, maxJobs };
   return { ...(await connectWorker(dependencies, options, signal)), credential };
 }
 

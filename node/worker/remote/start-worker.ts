@@ -7,9 +7,11 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import { jobVariables } from '../../../src/pools/job-variables.ts';
 import { MACHINE_TOKEN_PREFIX } from '../../../src/pools/machine.ts';
 import { memoryForJobs } from '../../../src/resources/worker-reserve.ts';
+import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import { roomNow } from '../../platform/fs/disk-room.ts';
 import { NodeWarnings } from '../../platform/node-warnings.ts';
 import { readProcessLimits } from '../../runner/cgroups/process-limits.ts';
+import { disownCopiedRunner } from '../../runner/folders/copied-runner-folder.ts';
 import type { RunnerHost } from '../attempts/runner-host.ts';
 import type { Control } from '../control/control.ts';
 import { ExecHere, relayExec } from '../exec/exec-here.ts';
@@ -79,6 +81,8 @@ export async function runWorker(
     );
   }
   const folder = shutdown.use(await openWorkerFolder(config.dataDir));
+  if (disownCopiedRunner(runnerLayout(runnerRoot(config.dataDir))))
+    logger.warn('this data folder is a copy of one whose runner process still runs');
   const addresses = shutdown.use(new MemberAddresses(Math.random, config));
   const relay = shutdown.use(await openJobApiRelay({ addresses, logger }, folder.found?.apiPort ?? 0));
   const joined = await joinCluster(

@@ -1,5 +1,7 @@
+import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { readFile, rm, stat } from 'node:fs/promises';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { parseWorkerCredential } from '../../../src/access/worker-credential.ts';
@@ -7,11 +9,13 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { readIfPresent, removeTemporaryFiles, writeDurably } from '../../platform/fs/files.ts';
 import { lockFolder } from '../../platform/fs/lock-folder.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
+import { PLACE_DIGITS } from '../protocol/places.ts';
 
 /** Readable by its owner only. */
 const WORKER_FILE = 'worker.json';
 /** A node's folder has it. Jobs of a worker must not get near a cluster key. */
 const NODE_KEY_FILE = 'node.key';
+const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 
 const storedWorker = z.object({
   /** The worker's own. */
@@ -20,6 +24,8 @@ const storedWorker = z.object({
   admittedWith: z.string().nullable(),
   /** The port at which its jobs reach the API. */
   apiPort: z.int().min(0).max(65_535),
+  /** As in `PLACES_HEADER`. Versions before 0.5 store none. */
+  places: z.array(z.string()).readonly().default([]),
 });
 
 export type StoredWorker = z.output<typeof storedWorker>;
@@ -28,6 +34,8 @@ export type StoredWorker = z.output<typeof storedWorker>;
 export interface WorkerFolder extends AsyncDisposable {
   /** What an earlier process has stored. */
   readonly found: StoredWorker | null;
+  /** Where this process runs. */
+  readonly place: string;
   store(worker: StoredWorker): Promise<void>;
   /** The next start is a new worker. */
   forget(): Promise<void>;
@@ -46,6 +54,7 @@ export async function openWorkerFolder(path: string): Promise<WorkerFolder> {
     await removeTemporaryFiles(path).catch(fail);
     return {
       found: storedIn(file, await readIfPresent(file).catch(fail)),
+      place: await placeOf(path).catch(fail),
       store: (worker) => writeDurably(file, `${JSON.stringify(worker)}\n`, 0o600).catch(fail),
       forget: () => rm(file, { force: true }).catch(fail),
       [Symbol.asyncDispose]: () => lock.close(),
@@ -54,6 +63,13 @@ export async function openWorkerFolder(path: string): Promise<WorkerFolder> {
     await lock.close();
     throw error;
   }
+}
+
+/** A rename keeps the place. On a system without an id for its boot, the name of the machine stands in. */
+async function placeOf(path: string): Promise<string> {
+  const boot = await readFile(BOOT_ID, 'latin1').catch(hostname);
+  const { dev, ino } = await stat(path, { bigint: true });
+  return createHash('sha256').update(`${boot} ${dev} ${ino}`).digest('hex').slice(0, PLACE_DIGITS);
 }
 
 /** Null for a new worker. It needs no lock. @throws Fault `corrupt`; a system error */

@@ -10,6 +10,7 @@ import {
   isTokenId,
   listOf,
   optional,
+  orNull,
 } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
@@ -134,6 +135,30 @@ export const admitMachine = defineLogCommand({
       return refuse('tooManyRequests', `the cluster has ${LIMITS.workers} workers (workers)`);
     changes.put(workerCredentials, id, { hash, name, expiresAt: at + LIMITS.lostWorkerKeptMs });
     bindWorker(changes, machine, id);
+    return DONE;
+  },
+});
+
+/** From a member to which a worker has connected from a new place. Of several copies, only the first succeeds. */
+export const moveWorker = defineLogCommand({
+  kind: 'moveWorker',
+  fields: {
+    runner: isNodeId,
+    /** The place that the member has found in the record. */
+    from: orNull(isId),
+    to: isId,
+  },
+  feature: 'workerPlaces',
+  scope: null,
+  system: 'may',
+  apply(changes, { runner: id, from, to }) {
+    const { workerCredentials } = changes.state;
+    const credential = workerCredentials.get(id);
+    if (credential === undefined) return refuse('unauthenticated', `the worker ${id} was removed`);
+    if (credential.place === to) return DONE;
+    if ((credential.place ?? null) !== from)
+      return refuse('conflict', `another copy of the data folder of the worker ${id} has connected first`);
+    changes.put(workerCredentials, id, { ...credential, place: to });
     return DONE;
   },
 });

@@ -10,6 +10,7 @@ import {
   SESSION_PATH,
   SESSION_PROTOCOL,
 } from '../../protocol/connection.ts';
+import { PLACES_HEADER } from '../../protocol/places.ts';
 import { answerError, ProxyRefusal } from './answer-error.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
 
@@ -124,13 +125,21 @@ export class MemberBusy extends Fault {
  */
 export async function openSocket<Result>(
   address: MemberAddress,
-  { token, signal }: { readonly token: string; readonly signal: AbortSignal },
+  {
+    token,
+    places,
+    signal,
+  }: { readonly token: string; readonly places: readonly string[]; readonly signal: AbortSignal },
   use: (socket: WebSocket) => Result,
 ): Promise<Result> {
   const { promise, resolve, reject } = Promise.withResolvers<Result>();
   const socket = new WebSocket(`${address.base.replace(/^http/, 'ws')}${SESSION_PATH}`, SESSION_PROTOCOL, {
     agent: address.agent,
-    headers: { authorization: `Bearer ${token}`, 'user-agent': `quorate/${VERSION}` },
+    headers: {
+      authorization: `Bearer ${token}`,
+      'user-agent': `quorate/${VERSION}`,
+      [PLACES_HEADER]: places.join(','),
+    },
     maxPayload: MESSAGE_BYTES_MAX.worker,
     perMessageDeflate: false,
   });

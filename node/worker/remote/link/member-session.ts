@@ -32,6 +32,8 @@ export interface SessionDependencies {
 export interface SessionOptions {
   /** The worker's own. */
   readonly token: string;
+  /** As in `PLACES_HEADER`. Absent: the cluster does not check for copies. */
+  readonly places?: readonly string[];
   /** The session ends after this time without a connection. */
   readonly unreachableMs: number;
 }
@@ -148,6 +150,7 @@ export class MemberSession {
       this.#isRemoved = true;
       return this.close(error);
     }
+    if (error.code === 'conflict') return this.close(error);
     if (withoutMemberMs >= unreachableMs) {
       const time = `${Math.round(withoutMemberMs / 1000)}s`;
       return this.close(
@@ -165,9 +168,10 @@ export class MemberSession {
       const isExpected = err instanceof Rejection || err instanceof Fault;
       logger[isExpected ? 'debug' : 'error']({ name, err }, 'a message of a member could not be handled');
     };
+    const { token, places = [] } = this.#options;
     return openSocket(
       address,
-      { token: this.#options.token, signal: this.#over.signal },
+      { token, places: this.#current === null ? places : places.slice(-1), signal: this.#over.signal },
       (socket) => new Connection({ socket, handlers: this.handlers, peer: null, failed }, { side: 'worker' }),
     );
   }

@@ -71,6 +71,7 @@ function setUp(timing = { leaseMs: 10_000, lostAfterMs: 15_000 }) {
       registry,
       jobTokens,
       credentials: new WorkerCredentials(replica, { parse: () => null }),
+      places: { admit: async () => {} },
       quorum,
       logs: new WorkerLogs({ replica, logs: EMPTY_LOGS, logger, now: () => cluster.at }),
       ends: { withLogs: async (commands) => commands },

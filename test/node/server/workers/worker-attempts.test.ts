@@ -27,6 +27,7 @@ function setUp(located: (string | null)[], searchMs = 60_000) {
     },
   };
   const network: WorkerAttemptsDependencies['network'] = {
+    connected: () => [],
     async request(to, _kind, body) {
       const parts = { workerAttempts: members[to] } as unknown as DispatchDependencies;
       return await answerDispatch(parts, to, body);

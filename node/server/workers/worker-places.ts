@@ -1,0 +1,93 @@
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { NodeId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
+import { createLru } from '../../platform/lru.ts';
+import type { NodeWarnings } from '../../platform/node-warnings.ts';
+import type { WorkerCredentials } from '../identity/worker-credentials.ts';
+import type { Replica } from '../replica/replica.ts';
+import { throwIfRefused } from '../replica/state-access.ts';
+import type { WorkerAttempts } from './worker-attempts.ts';
+
+/** How long a worker that is not lost yet has to reconnect, before its credential goes to another place. */
+const RETURN_MS = 15_000;
+/** How long the status names a copy. */
+const WARNING_MS = 60 * 60 * 1000;
+
+export interface WorkerPlacesDependencies {
+  readonly replica: Pick<Replica, 'state' | 'propose'>;
+  readonly credentials: Pick<WorkerCredentials, 'catchUp'>;
+  readonly sessions: Pick<WorkerAttempts, 'livePlaces'>;
+  readonly warnings: Pick<NodeWarnings, 'set'>;
+  /** A monotonic clock in milliseconds. */
+  readonly now: () => number;
+}
+
+/**
+ * Lets the credential of a worker be used in one place at a time. The decision comes before a session begins, so a copy
+ * can neither replace the session of its original, nor register, report or leave in its name.
+ */
+export class WorkerPlaces {
+  readonly #dependencies: WorkerPlacesDependencies;
+  /** When a worker first asked from a new place. */
+  readonly #waitingSince = createLru<string, number>(LIMITS.workers);
+  #warningEnd: NodeJS.Timeout | undefined;
+
+  constructor(dependencies: WorkerPlacesDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /**
+   * @param places as in `PLACES_HEADER`
+   * @throws Rejection `conflict` for a copy, `unauthenticated`; Fault `overloaded` while that is not known yet
+   */
+  async admit(worker: NodeId, places: readonly string[]): Promise<void> {
+    const { replica, credentials, sessions } = this.#dependencies;
+    const place = places.at(-1);
+    if (place === undefined || this.#isAt(worker, places)) return;
+    await credentials.catchUp();
+    if (this.#isAt(worker, places) || !clusterHas(replica.state, 'workerPlaces')) return;
+    const from = replica.state.workerCredentials.get(worker)?.place;
+    if (from !== undefined && !places.includes(from))
+      throw this.#refuseCopy(worker, 'has since run from another folder or machine');
+    if ((await sessions.livePlaces(worker)).some((other) => other !== place))
+      throw this.#refuseCopy(worker, 'is running from another folder or machine');
+    this.#awaitOriginal(worker, place);
+    throwIfRefused(
+      await replica.propose(SYSTEM, [{ kind: 'moveWorker', runner: worker, from: from ?? null, to: place }]),
+    );
+  }
+
+  /** The log records no place for a worker that has not moved. */
+  #isAt(worker: NodeId, places: readonly string[]): boolean {
+    const recorded = this.#dependencies.replica.state.workerCredentials.get(worker)?.place;
+    return recorded === undefined ? places.length === 1 : recorded === places.at(-1);
+  }
+
+  /** An original without a session may be between two connections, or restarting while its jobs go on. */
+  #awaitOriginal(worker: NodeId, place: string): void {
+    const { replica, now } = this.#dependencies;
+    const runner = replica.state.runners.get(worker);
+    if (runner === undefined || runner.state === 'lost') return;
+    const key = `${worker} ${place}`;
+    const since = this.#waitingSince.get(key) ?? now();
+    this.#waitingSince.set(key, since);
+    if (now() - since >= RETURN_MS) return;
+    throw new Fault('overloaded', `the worker ${worker} may still run from another folder or machine; waiting for it`);
+  }
+
+  #refuseCopy(worker: NodeId, finding: string): Rejection {
+    const { warnings } = this.#dependencies;
+    const detail =
+      `a copy or old disk image of the data folder of the worker ${worker} was refused. With the token of a pool, ` +
+      'it has become a new worker. Leave worker.json out of machine images';
+    warnings.set('workerCopied', detail);
+    clearTimeout(this.#warningEnd);
+    this.#warningEnd = setTimeout(() => warnings.set('workerCopied', null), WARNING_MS).unref();
+    return new Rejection(
+      'conflict',
+      `this data folder is a copy or an old disk image, because the worker ${worker} ${finding}: start it with --token to make it a new worker`,
+    );
+  }
+}

@@ -1,0 +1,24 @@
+/**
+ * A place is a data folder during one boot of a machine, written as a hash. Only one process can run in a place, so a
+ * credential that turns up in a new place has been moved, has survived a reboot, or is a copy.
+ */
+
+/**
+ * Lists the place that the cluster has last accepted and those that the worker has been in since, separated by commas.
+ * The current one comes last.
+ */
+export const PLACES_HEADER = 'quorate-places';
+export const PLACES_MAX = 8;
+export const PLACE_DIGITS = 16;
+
+const PLACE = new RegExp(`^[0-9a-f]{${PLACE_DIGITS}}$`);
+
+/** Empty for a worker before version 0.5, and for a malformed header. */
+export function parsePlaces(header: unknown): readonly string[] {
+  const places = typeof header === 'string' ? header.split(',') : [];
+  return places.length <= PLACES_MAX && places.every((place) => PLACE.test(place)) ? places : [];
+}
+
+export function withPlace(earlier: readonly string[], current: string): readonly string[] {
+  return earlier.at(-1) === current ? earlier : [...earlier, current].slice(-PLACES_MAX);
+}
