@@ -28,7 +28,7 @@ import { Replica } from './replica/replica.ts';
 import { SYSTEM_RUNTIME } from './replica/runtime.ts';
 import { type DataFolder, openDataFolder } from './storage/data-folder.ts';
 import { LogRoom } from './storage/log-room.ts';
-import { openLogStore } from './storage/log-store.ts';
+import { expectAppliedEntries, openLogStore } from './storage/log-store.ts';
 import { PREVIOUS_SETTINGS_FILE, type SecretName, SETTINGS_FILE } from './storage/node-files.ts';
 import { createSnapshotInbox } from './storage/snapshot-inbox.ts';
 import { openStateStore } from './storage/state-store.ts';
@@ -117,8 +117,9 @@ async function openReplica(foundation: Omit<Foundation, 'replica'>, shutdown: As
     ensureRoom: room.ensure,
   });
   await folder.bindNode(self);
-  const store = await openStateStore(folder.parts.state, log.loaded.snapshot?.index ?? 0, room.ensure);
-  const inbox = createSnapshotInbox(folder.parts.state, room.ensure);
+  const store = await openStateStore(folder.parts.state, log.loaded.snapshot?.index ?? 0, room.ensure, reactions.fatal);
+  expectAppliedEntries(log, store);
+  const inbox = createSnapshotInbox(folder.parts.state, room.ensure, reactions.fatal);
   const session = randomBytes(9).toString('base64url');
   const replica = await Replica.open(
     { self, session, log, store, inbox, network, logger, runtime: { ...SYSTEM_RUNTIME, date: () => clock.now() } },

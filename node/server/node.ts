@@ -2,6 +2,8 @@ import { join } from 'node:path';
 import { multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
 import { urlsInUse } from '../../src/state/cluster/pool-members.ts';
+import { blobLayout } from '../blobs/local/blob-files.ts';
+import { DatabaseWatch } from '../platform/leveldb/database-watch.ts';
 import { portOf } from '../platform/libp2p/addresses.ts';
 import { type Address, formatAddress } from '../platform/net/address.ts';
 import type { ReportCertificate } from '../platform/net/certificate-watch.ts';
@@ -22,6 +24,7 @@ import { stopAsCopy } from './recovery/copied-folder.ts';
 import { stopWithWrongState } from './recovery/wrong-state.ts';
 import { createServices, type LateParts, type Services } from './services.ts';
 import { type StartedRunner, startRunner } from './start-runner.ts';
+import { withRepair } from './storage/repair-advice.ts';
 
 export interface RunningNode {
   readonly nodeId: string;
@@ -53,7 +56,7 @@ export async function startNode(
     return await compose(config, logger, layers, shutdown, signal);
   } catch (error) {
     await shutdown.disposeAsync();
-    throw error;
+    throw withRepair(error);
   }
 }
 
@@ -66,10 +69,12 @@ async function compose(
 ): Promise<RunningNode> {
   // Build the parts. Nothing is applied yet.
   const ended = Promise.withResolvers<void>();
-  const foundation = await openFoundation(config, logger, shutdown, { onFatal: ended.reject, signal });
+  const onFatal = (error: unknown): void => ended.reject(withRepair(error));
+  const foundation = await openFoundation(config, logger, shutdown, { onFatal, signal });
   const { self: nodeId, replica, reactions, founding } = foundation;
   const late: LateParts = { runner: null, pipelines: null };
   const services = await createServices({ ...foundation, late, blobThread: layers.blobThread }, shutdown);
+  watchBlobIndex(foundation, shutdown);
 
   // Listen.
   answerPeers(foundation, services);
@@ -141,6 +146,13 @@ function prepareStop(
     await stop(mode);
     ended.resolve();
   };
+}
+
+/** The index can be rebuilt only before it is used, so its damage stops the node. */
+function watchBlobIndex({ folder, reactions }: Foundation, shutdown: AsyncDisposableStack): void {
+  const { index } = blobLayout(folder.parts.blobs);
+  const watch = new DatabaseWatch(index, (fault) => reactions.fatal(withRepair(fault, 'restart')));
+  shutdown.defer(() => watch.stop());
 }
 
 async function serveHttp(

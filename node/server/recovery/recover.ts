@@ -4,7 +4,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { decodeNodeKey, nodeIdOf } from '../../platform/libp2p/identity.ts';
 import { readWrongState, type WrongState } from './wrong-state.ts';
 import { type DataFolder, openNodeFolder } from '../storage/data-folder.ts';
-import { openLogStore } from '../storage/log-store.ts';
+import { expectAppliedEntries, openLogStore } from '../storage/log-store.ts';
 import type { LogStore } from '../storage/ports.ts';
 import { openStateStore } from '../storage/state-store.ts';
 import { onlyVoter, forkCluster } from './cluster-fork.ts';
@@ -90,7 +90,7 @@ async function describe(folder: DataFolder, log: LogStore, nodeId: NodeId, clust
     lastTerm: last.term,
     lastIndex: last.index,
     commitIndex: Math.max(hardState.commit, snapshot?.index ?? 0),
-    members: await findMembers(folder, configuration, snapshot?.index ?? 0),
+    members: await findMembers(folder, configuration, log),
     wrongState: await readWrongState(folder),
   };
 }
@@ -104,10 +104,12 @@ function configurationOf({ loaded: { entries, snapshot } }: LogStore): Configura
 async function findMembers(
   folder: DataFolder,
   { voters, outgoing, learners, learnersNext }: Configuration,
-  logBegin: Index,
+  log: LogStore,
 ): Promise<readonly FormerMember[]> {
+  const logBegin = log.loaded.snapshot?.index ?? 0;
   const store = await openStateStore(folder.parts.state, logBegin);
   try {
+    expectAppliedEntries(log, store);
     if (store.applied < logBegin) {
       const lack = `the state in ${folder.parts.state} ends at ${store.applied}, and the log begins after ${logBegin}`;
       throw new Fault('corrupt', `${lack}: recover from another data folder, or restore a backup`);
