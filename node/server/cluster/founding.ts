@@ -1,7 +1,7 @@
 import { membersOf } from '../../../raft/membership.ts';
 import type { Configuration } from '../../../raft/types.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
-import { Rejection } from '../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { expectKnownLevel, LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import { createClusterKey } from '../../platform/libp2p/cluster-key.ts';
@@ -102,7 +102,11 @@ export async function introduce(
 
 async function readIntroduction(folder: DataFolder): Promise<KnownMembers> {
   const text = await folder.readSecret(INTRODUCTION);
-  return new Map(text === null ? [] : (JSON.parse(text) as [NodeId, string[]][]));
+  try {
+    return new Map(text === null ? [] : (JSON.parse(text) as [NodeId, string[]][]));
+  } catch (error) {
+    throw new Fault('corrupt', `${INTRODUCTION} in the data folder cannot be read`, { cause: error });
+  }
 }
 
 async function foundCluster(folder: DataFolder): Promise<Founding> {
