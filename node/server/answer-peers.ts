@@ -17,6 +17,7 @@ import { encodeLogPiece, OPEN } from './p2p/open-messages.ts';
 import type { PoolChecks } from './pools/pool-checks.ts';
 import type { Replica } from './replica/replica.ts';
 import type { UpgradeService } from './service/cluster/upgrade-service.ts';
+import type { StorageService } from './service/storage/storage-service.ts';
 import type { Services } from './services.ts';
 import type { WorkerAttempts } from './workers/worker-attempts.ts';
 
@@ -24,6 +25,7 @@ export interface DispatchDependencies {
   readonly replica: Replica;
   readonly duties: LeaderDuties;
   readonly blobs: Pick<BlobClient, 'bulkAddresses' | 'handOver'>;
+  readonly storageUse: Pick<StorageService, 'reportHere'>;
   readonly waits: Pick<InputWaits, 'reasonOf'>;
   readonly workerAttempts: Pick<WorkerAttempts, 'hasSession' | 'waitHere' | 'livePlaceHere'>;
   readonly upgrades: Pick<UpgradeService, 'prepareHere'>;
@@ -87,6 +89,8 @@ async function handleDispatch(
       };
     case 'tellWhereabouts':
       return await blobs.bulkAddresses();
+    case 'getStorage':
+      return await dependencies.storageUse.reportHere();
     case 'handOverBlobs':
       return await blobs.handOver();
     case 'getAttemptWait': {

@@ -5,6 +5,7 @@ import { poolName } from '../../../src/pools/settings.ts';
 import { count, defineCall, incarnation, jobId, nodeId, noFields, text } from '../../platform/messages/declarations.ts';
 import { MemberProtocol } from '../../platform/messages/member-protocol.ts';
 import type { PeerNetwork } from './network.ts';
+import { storageReport } from './storage-report.ts';
 
 const BULK_ADDRESSES_MAX = 64;
 
@@ -113,6 +114,8 @@ export const DISPATCH = new MemberProtocol([
     noFields,
     z.object({ addresses: z.array(text).max(BULK_ADDRESSES_MAX).readonly(), store: text }),
   ),
+  /** To any member: what its blobs are used for, and how full its own limits are. */
+  defineCall('getStorage', noFields, storageReport),
   /** To a member that is to be removed: it hands over its blobs. */
   defineCall('handOverBlobs', noFields, z.object({ left: count })),
   /** To any member: `obstacle` says why it cannot accept data of this level. */
