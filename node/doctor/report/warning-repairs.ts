@@ -1,4 +1,5 @@
 import type { AdviceView, NodeWarningView, WarningView } from '../../../src/api/views/views.ts';
+import { LIMIT_GUIDE, limitNamedIn } from '../../../src/base/limit-guide.ts';
 import type { NodeWarningCode } from '../../platform/node-warnings.ts';
 import { either, type Repair, repair, type Severity, word } from './finding.ts';
 
@@ -10,6 +11,7 @@ const START = 'quorate up --data FOLDER';
 const RESTART = 'restart that node';
 
 const ASK_ITS_DOCTOR = repair('get the repair on its machine', DOCTOR_THERE);
+const SHOW_STORAGE = repair('see what is full', 'quorate storage show');
 const START_VOTERS = repair('start the missing voters', START);
 
 export const START_MEMBER = repair('start it on its machine', START);
@@ -102,18 +104,31 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
     'warning',
     repair('check that its machine reaches the collector', 'curl --include COLLECTOR_URL'),
   ],
+  limitNearlyFull: ['warning', SHOW_STORAGE],
+  projectNearlyFull: ['warning', SHOW_STORAGE],
+  historyCut: ['warning', SHOW_STORAGE],
   staleImages: ['warning', repair('check that its machine reaches the registry', 'curl --head https://REGISTRY/v2/')],
 };
 
 /** A member of a later version may report another code. */
 const UNKNOWN: Treatment = ['warning', repair('run the doctor of its version on its machine', DOCTOR_THERE)];
 
-export function treatmentOf({ code, member }: WarningView | AdviceView | NodeWarningView): {
+export function treatmentOf({ code, member, detail }: WarningView | AdviceView | NodeWarningView): {
   readonly status: Severity;
   readonly repair: Repair;
 } {
   const [status, remedy] = Object.hasOwn(TREATMENTS, code) ? TREATMENTS[code as Code] : UNKNOWN;
+  if (remedy === SHOW_STORAGE) return { status, repair: repairOfLimit(detail) };
   return { status, repair: member === null ? remedy : forMember(remedy, member) };
+}
+
+/** A member of a later version may name another limit. */
+function repairOfLimit(warning: string): Repair {
+  const limit = limitNamedIn(warning);
+  if (limit === null) return SHOW_STORAGE;
+  const [best, ...others] = LIMIT_GUIDE[limit].remedies;
+  const preferred = repair(best.how, best.command);
+  return others.length === 0 ? preferred : either(preferred, ...others.map(({ how, command }) => repair(how, command)));
 }
 
 /** Puts the member in place of ID. */
