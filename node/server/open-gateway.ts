@@ -7,6 +7,7 @@ import { acceptWebSocket, endRequest } from './http/requests/web-socket.ts';
 import { findWorker } from './identity/worker-credentials.ts';
 import { issuingKeys } from './open-keys.ts';
 import { cacheNamesIn, imageNamesIn } from './replica-control.ts';
+import { NameUses } from './replica/name-uses.ts';
 import type { Services } from './services.ts';
 import { workerFileRoutes } from './worker-file-routes.ts';
 import { FileMacs } from './workers/file-rights.ts';
@@ -55,7 +56,7 @@ function fileRoutes({ replica, config, logger }: Foundation, services: Services,
       reachesLeader: () => replica.consensus.hasActiveLeader,
       findJob: (id) => jobs.find(id),
       caches: cacheNamesIn(core.state, logger),
-      images: imageNamesIn(replica),
+      images: imageNamesIn(replica, new NameUses(core.state, logger)),
       mirror,
       blobs,
       macs,

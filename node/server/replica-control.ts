@@ -1,11 +1,11 @@
 import type { Logger } from 'pino';
-import { type Identity, jobPrincipalId, SYSTEM } from '../../src/access/auth.ts';
+import { jobPrincipalId } from '../../src/access/auth.ts';
 import { TIMED_OUT, withTimeout } from '../../src/async/with-timeout.ts';
 import { assert } from '../../src/base/errors.ts';
 import type { Incarnation, NodeId } from '../../src/base/ids.ts';
 import { parseName } from '../../src/content/cas/digest.ts';
-import { CACHE_SPACE, findName, IMAGE_SPACE, nameKey } from '../../src/content/content-name.ts';
-import { nameOfImage, prefixesOf } from '../../src/content/images/repository.ts';
+import { CACHE_SPACE, findName, nameKey } from '../../src/content/content-name.ts';
+import { nameOfImage } from '../../src/content/images/repository.ts';
 import { ZERO } from '../../src/resources/resources.ts';
 import { liveJobsOn, memoryRuleOf } from '../../src/state/tables/queries.ts';
 import { clusterHas, levelOf } from '../../src/state/tables/cluster-level.ts';
@@ -16,13 +16,11 @@ import type { DurableEnds } from './logs/durable-ends.ts';
 import { type Renewal, renewAtLeader } from './p2p/dispatch-messages.ts';
 import type { PeerNetwork } from './p2p/network.ts';
 import { AttemptReports, type EndReport, proposeDirectly } from './replica/attempt-reports.ts';
-import { NameUses } from './replica/name-uses.ts';
+import { CLUSTER, NameUses } from './replica/name-uses.ts';
 import type { Replica } from './replica/replica.ts';
 import type { StateAccess } from './replica/state-access.ts';
 
 /** The parts of `Control` for the worker of a member, which reads the replica and proposes to it. */
-
-const CLUSTER: Identity = { principal: SYSTEM, scopes: [] };
 
 /** A long chain of jobs with this mean duration ends before its last one would be handed back. */
 const VERY_SHORT_MS = 3;
@@ -146,17 +144,18 @@ export function cacheNamesIn(state: StateAccess, logger: Logger): CacheNames {
   };
 }
 
-export function imageNamesIn(replica: { readonly state: Pick<ClusterState, 'names'> }): ImageNames {
+export function imageNamesIn(
+  replica: { readonly state: Pick<ClusterState, 'names' | 'projects'> },
+  uses: Pick<NameUses, 'recordImage'>,
+): ImageNames {
   return {
     async find(repository, reference) {
-      const found = replica.state.names.get(nameKey(nameOfImage(repository, reference)));
-      if (found !== undefined) return { manifest: parseName(found.digest), hasRepository: true };
-      const { tags, manifests } = prefixesOf(repository);
-      const names = replica.state.names.in(IMAGE_SPACE, repository.project).keys();
-      return {
-        manifest: null,
-        hasRepository: names.some((name) => name.startsWith(tags) || name.startsWith(manifests)),
-      };
+      const { state } = replica;
+      const found = state.names.get(nameKey(nameOfImage(repository, reference)));
+      if (found === undefined)
+        return { manifest: null, hasRepository: state.names.images.has(repository.project, repository.path) };
+      uses.recordImage(state, found);
+      return { manifest: parseName(found.digest), hasRepository: true };
     },
   };
 }

@@ -6,6 +6,7 @@ import { hasRootJobs } from '../worker/machine/machine.ts';
 import { openWorker, whyJobsCannotStay } from '../worker/open-worker.ts';
 import type { Foundation } from './foundation.ts';
 import { assignmentsOf, cacheNamesIn, imageNamesIn, leaseAtLeader, reportsTo } from './replica-control.ts';
+import { NameUses } from './replica/name-uses.ts';
 import { revealSecret } from './secrets/sealer.ts';
 import type { Services } from './services.ts';
 
@@ -87,7 +88,7 @@ function memberControl(foundation: Foundation, services: Services, url: string):
       traceparent: (job) => tracer?.traceparentOf(job),
     },
     caches: cacheNamesIn(core.state, logger),
-    images: imageNamesIn(replica),
+    images: imageNamesIn(replica, new NameUses(core.state, logger)),
     mirror,
     logs: { deliver: (event) => ends.prepare(event), ended: (attempt) => archiver.ended(attempt) },
   };

@@ -21,11 +21,15 @@ export interface ProjectSettings {
   /** Its share of the cluster relative to the other projects beside it. */
   readonly weight: number;
   readonly limits: ProjectLimits;
+  /** Its images are deleted when they were not used for this long. Absent: as in the project above it, or never. */
+  readonly imageTtlMs?: number;
 }
 
 /** A change of settings. Fields that are left out keep their value. */
-export interface ProjectChange extends Partial<Omit<ProjectSettings, 'limits'>> {
+export interface ProjectChange extends Partial<Pick<ProjectSettings, 'weight'>> {
   readonly limits?: Partial<ProjectLimits>;
+  /** Null removes the setting. */
+  readonly imageTtlMs?: number | null;
 }
 
 /** The settings of a project for which nothing was set. */
@@ -43,7 +47,8 @@ export const DEFAULT_PROJECT: ProjectSettings = {
 };
 
 export function changeProject(settings: ProjectSettings, change: ProjectChange): ProjectSettings {
-  return { weight: change.weight ?? settings.weight, limits: { ...settings.limits, ...change.limits } };
+  const { weight = settings.weight, imageTtlMs = settings.imageTtlMs ?? null } = change;
+  return { weight, limits: { ...settings.limits, ...change.limits }, ...(imageTtlMs !== null && { imageTtlMs }) };
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { ProjectView } from '../../../src/api/views/project-view.ts';
 import { formatShare, formatSize } from '../../../src/api/wording/format.ts';
-import { exactSize } from '../../../src/base/units.ts';
+import { exactSize, formatDuration } from '../../../src/base/units.ts';
 import { client } from '../../api/client.ts';
 import type { Condition } from '../../api/conditional-change.ts';
 import { useQuery } from '../../api/use-query.ts';
@@ -25,7 +25,11 @@ import {
 import { POLL, usePageQuery } from './paging.ts';
 import { defined, type Given, numberOf, type Setting } from './setting.ts';
 
-const DEFAULTS = { weight: 1, limits: { ...NO_LIMITS, queued: null, storage: null, logs: null, requests: null } };
+const DEFAULTS = {
+  name: '',
+  weight: 1,
+  limits: { ...NO_LIMITS, queued: null, storage: null, logs: null, requests: null },
+};
 
 export function ProjectsPage(): VNode {
   const page = usePageQuery();
@@ -71,7 +75,7 @@ export function ProjectPage({ id }: { readonly id: string }): VNode {
 }
 
 function Project({ project }: { readonly project: ProjectView }): VNode {
-  const { name, limits, used, stored } = project;
+  const { name, limits, used, stored, imageExpiry } = project;
   return (
     <Section
       title={name}
@@ -96,6 +100,12 @@ function Project({ project }: { readonly project: ProjectView }): VNode {
             'Share of cluster': `${formatShare(project.share)}, weight ${project.weight}`,
             'Requests per second':
               limits.requests === null ? <span class="muted">no limit</span> : `at most ${limits.requests}`,
+            'Unused images':
+              imageExpiry === undefined ? (
+                <span class="muted">do not expire</span>
+              ) : (
+                `expire after ${formatDuration(imageExpiry.ttlMs)}`
+              ),
           }}
         />
       </div>
@@ -131,7 +141,9 @@ function ProjectActions({ project }: { readonly project: ProjectView }): VNode {
   );
 }
 
-function settingsOf({ weight, limits }: Pick<ProjectView, 'weight' | 'limits'>): Setting[] {
+function settingsOf(project: Pick<ProjectView, 'name' | 'weight' | 'limits' | 'imageExpiry'>): Setting[] {
+  const { name, weight, limits, imageExpiry } = project;
+  const ownTtl = imageExpiry?.project === name ? formatDuration(imageExpiry.ttlMs) : null;
   return [
     { flag: 'weight', title: 'Weight', value: String(weight), isRequired: true },
     limitSetting('max-queued', 'Maximum waiting jobs', limits.queued),
@@ -139,6 +151,7 @@ function settingsOf({ weight, limits }: Pick<ProjectView, 'weight' | 'limits'>):
     limitSetting('max-storage', 'Maximum size of files', exactSize(limits.storage)),
     limitSetting('max-logs', 'Maximum size of logs', exactSize(limits.logs)),
     limitSetting('max-requests', 'Maximum requests per second', limits.requests),
+    limitSetting('image-ttl', 'Lifetime of unused images', ownTtl),
   ];
 }
 
@@ -150,6 +163,7 @@ async function save(name: string, given: Given, query: Condition): Promise<void>
     logs: readSizeLimit(given['max-logs']),
     requests: readNumberLimit(given['max-requests']),
   });
-  const body = defined({ weight: numberOf(given['weight']), limits });
+  const imageTtl = given['image-ttl'] === 'none' ? null : given['image-ttl'];
+  const body = defined({ weight: numberOf(given['weight']), limits, imageTtl });
   await client.call('PUT /v1/projects/:name', { params: { name }, query, body });
 }

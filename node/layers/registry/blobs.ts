@@ -6,7 +6,7 @@ import type { Answer } from '../../server/http/requests/route.ts';
 import { contentAnswer, findByDigest } from './content.ts';
 import { RegistryError } from './registry-error.ts';
 import type { RegistryContext, RegistryRequest } from './registry-request.ts';
-import { blobsNotIn, manifestsOf, uploadName } from './repository.ts';
+import { findUser, hasBlob, uploadName } from './repository.ts';
 
 /** How long a blob is kept that no manifest lists. */
 const UPLOADED_TTL_MS = 24 * 60 * 60 * 1000;
@@ -18,7 +18,7 @@ export async function getBlob(
   digest: string,
   request: RegistryRequest,
 ): Promise<Answer> {
-  const isThere = (state: ClusterState) => context.finder.has(state, repository, digest) || null;
+  const isThere = (state: ClusterState) => hasBlob(state, repository, digest) || null;
   if ((await findByDigest(context, isThere)) === null) throw unknownBlob();
   try {
     const answer = await contentAnswer(context, digest, {}, request);
@@ -54,8 +54,8 @@ export async function deleteBlob(
   { identity }: RegistryRequest,
 ): Promise<Answer> {
   const user = await core.state.read('linearizable', (state) => {
-    if (blobsNotIn(state, repository, [digest]).size > 0) throw unknownBlob();
-    return manifestsOf(state, repository).find((one) => one.digest === digest || one.parts.includes(digest))?.digest;
+    if (!hasBlob(state, repository, digest)) throw unknownBlob();
+    return findUser(state, repository, digest)?.digest;
   });
   if (user !== undefined) {
     throw new RegistryError('UNSUPPORTED', `delete the manifest ${user} first, which references this blob`, {

@@ -14,6 +14,7 @@ import {
   type Route,
   type RouteProtocol,
 } from '../../server/http/requests/route.ts';
+import { NameUses } from '../../server/replica/name-uses.ts';
 import { deleteBlob, getBlob } from './blobs.ts';
 import { listReferrers, listRepositories, listTags } from './listing.ts';
 import { deleteManifest, getManifest, putManifest } from './manifests.ts';
@@ -21,7 +22,6 @@ import { serveMirrored } from './mirrored.ts';
 import { RegistryError, toErrorAnswer } from './registry-error.ts';
 import { parsePath, type RegistryPath } from './registry-path.ts';
 import type { RegistryContext, RegistryDependencies, RegistryRequest } from './registry-request.ts';
-import { BlobFinder } from './repository.ts';
 import { appendToUpload, beginUpload, cancelUpload, finishUpload, uploadStatus } from './uploads.ts';
 
 /** HEAD is served as GET. */
@@ -47,7 +47,7 @@ const AUTHORIZATION_MAX_LENGTH = 4096;
 
 /** The OCI distribution specification, version 1.1: every node is a registry of the cluster's images. */
 export function httpRoutes(dependencies: RegistryDependencies): readonly Route[] {
-  const context = { ...dependencies, finder: new BlobFinder() };
+  const context = { ...dependencies, uses: new NameUses(dependencies.core.state, dependencies.logger) };
   const ping = endpoint({ method: 'GET', path: '/v2/', scope: 'anyToken', summary, query, responses: {} });
   const catalog = endpoint({ method: 'GET', path: '/v2/_catalog', scope: 'blobs:read', summary, query, responses: {} });
   const verbs = Object.keys(SCOPES) as readonly Verb[];

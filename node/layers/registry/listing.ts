@@ -7,7 +7,7 @@ import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { Answer, Headers } from '../../server/http/requests/route.ts';
 import { RegistryError } from './registry-error.ts';
 import { type RegistryContext, type RegistryQuery, type RegistryRequest, queryValue } from './registry-request.ts';
-import { manifestsOf, repositoriesOf, tagsOf } from './repository.ts';
+import { referrersOf, repositoriesOf, tagsOf } from './repository.ts';
 
 /** Many clients do not continue a list, so a page is long. */
 const ITEMS_PER_PAGE = 10_000;
@@ -22,11 +22,9 @@ export async function listTags(
   { query }: RegistryRequest,
 ): Promise<Answer> {
   const all = await core.state.read('linearizable', (state) => {
-    const tags = new Set(tagsOf(state, repository).map(({ tag }) => tag));
-    if (tags.size === 0 && manifestsOf(state, repository).next().done === true) {
+    if (!state.names.images.has(repository.project, repository.path))
       throw new RegistryError('NAME_UNKNOWN', 'there is no such repository');
-    }
-    return tags;
+    return new Set(tagsOf(state, repository));
   });
   const { items: tags, headers } = selectPage(all, query, `/v2/${repository.name}/tags/list`);
   return { kind: 'json', status: 200, body: { name: repository.name, tags }, headers };
@@ -104,10 +102,7 @@ export async function listReferrers(
 }
 
 function findReferrers(state: ClusterState, repository: Repository, subject: string): readonly ContentName[] {
-  return manifestsOf(state, repository)
-    .filter(({ attributes }) => attributes['subject'] === subject)
-    .toArray()
-    .toSorted((a, b) => (a.digest < b.digest ? -1 : 1));
+  return referrersOf(state, repository, subject).toSorted((a, b) => (a.digest < b.digest ? -1 : 1));
 }
 
 function toDescriptor({ digest, attributes }: ContentName, bytes: Uint8Array): unknown {

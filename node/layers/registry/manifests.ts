@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { formatName, parseName } from '../../../src/content/cas/digest.ts';
-import { nameKey, type NameReference } from '../../../src/content/content-name.ts';
+import { type ContentName, nameKey, type NameReference } from '../../../src/content/content-name.ts';
 import { INDEX_ATTRIBUTE } from '../../../src/content/images/manifest-links.ts';
 import { isDigest, nameOfImage, type Repository } from '../../../src/content/images/repository.ts';
 import type { NewName } from '../../../src/state/commands/names.ts';
@@ -16,7 +16,7 @@ import { type ManifestSummary, summarizeManifest } from './manifest.ts';
 import { RegistryError } from './registry-error.ts';
 import { parseTag } from './registry-path.ts';
 import { type RegistryContext, type RegistryRequest, queryValues } from './registry-request.ts';
-import { blobsNotIn, findManifest, type ManifestAttributes, uploadName } from './repository.ts';
+import { findManifest, hasBlob, type ManifestAttributes, uploadName } from './repository.ts';
 
 /** Clients rely on 4 MiB, and do not read larger ones. */
 const MANIFEST_BYTES = { name: 'manifestBytes', value: LIMITS.manifestBytes } as const;
@@ -31,12 +31,16 @@ export async function getManifest(
   reference: string,
   request: RegistryRequest,
 ): Promise<Answer> {
-  const find = (state: ClusterState) => findManifest(state, repository, reference);
+  const find = (state: ClusterState): ContentName | null => {
+    const image = findManifest(state, repository, reference);
+    // HEAD counts too: a client that has the image already only asks for the digest of its tag.
+    if (image !== null) context.uses.recordImage(state, image);
+    return image;
+  };
   const found = isDigest(reference)
     ? await findByDigest(context, find)
     : await context.core.state.read('linearizable', find);
   if (found === null) throw unknownManifest();
-  context.finder.remember(repository, found);
   const { mediaType: type = '' } = found.attributes;
   const answer = await contentAnswer(context, found.digest, { 'content-type': type }, request);
   if (answer === null) throw unknownManifest();
@@ -103,12 +107,11 @@ interface ManifestContent extends Pick<NewName, 'parts' | 'attributes'> {
 /** @throws RegistryError if the repository lacks something that the manifest lists */
 function contentOf(state: ClusterState, repository: Repository, manifest: ManifestSummary): ManifestContent {
   const children = manifest.manifests.map((digest) => findManifest(state, repository, digest));
-  const missing = blobsNotIn(state, repository, [...manifest.blobs, ...manifest.foreign]);
   refuseMissing([
-    ...manifest.blobs.filter((digest) => missing.has(digest)),
+    ...manifest.blobs.filter((digest) => !hasBlob(state, repository, digest)),
     ...manifest.manifests.filter((_, at) => children[at] === null),
   ]);
-  const foreign = manifest.foreign.filter((digest) => !missing.has(digest));
+  const foreign = manifest.foreign.filter((digest) => hasBlob(state, repository, digest));
   const files = [...new Set([...manifest.blobs, ...foreign])];
   const parts = [...new Set([...files, ...manifest.manifests])];
   if (parts.length > LIMITS.contentParts) {

@@ -1,18 +1,20 @@
+import type { Logger } from 'pino';
 import type { BlobStore } from '../../blobs/api/blob-store.ts';
 import type { MirroredImages } from '../../server/blobs/mirrored-images.ts';
 import type { RouteInput } from '../../server/http/requests/route.ts';
+import type { NameUses } from '../../server/replica/name-uses.ts';
 import type { Core } from '../../server/service/core.ts';
-import type { BlobFinder } from './repository.ts';
 
 /** What the registry needs of the node. */
 export interface RegistryDependencies {
   readonly core: Pick<Core, 'state'>;
   readonly mirror: Pick<MirroredImages, 'has' | 'manifest' | 'provide' | 'beginFetch' | 'openArrival'>;
   readonly blobs: Pick<BlobStore, 'put' | 'open' | 'stat' | 'missing' | 'uploads'>;
+  readonly logger: Pick<Logger, 'debug'>;
 }
 
 export interface RegistryContext extends RegistryDependencies {
-  readonly finder: BlobFinder;
+  readonly uses: NameUses;
 }
 
 /** A parameter that is given several times is a list. */

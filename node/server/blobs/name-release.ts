@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -25,6 +26,9 @@ const AMOUNTS = {
 const FULL_PART = 0.9;
 const TRIMMED_PART = 0.8;
 
+/** Examining this many replaced images takes about 5 ms, during which consensus waits. */
+const NAMES_PER_TURN = 1000;
+
 /** Deletes names that give way, the least recently used ones first. Their blobs can then be evicted. */
 export class NameRelease {
   readonly #dependencies: NameReleaseDependencies;
@@ -40,7 +44,7 @@ export class NameRelease {
       .in(SPACE_OF_KIND[kind], project)
       .values()
       .filter((name) => kindOfName(name) === kind);
-    const candidates = this.#inOrder(ofKind);
+    const candidates = await this.#inOrder(ofKind);
     // The names may share most of their content, so their sizes say only how they compare with each other.
     return await this.#delete(takeBytes(candidates, part * bytesOf(candidates)));
   }
@@ -52,13 +56,13 @@ export class NameRelease {
    * @throws as `Replica.propose`
    */
   async releaseBytes(project: string, bytes: number, spared: (name: ContentName) => boolean): Promise<boolean> {
-    const candidates = this.#below(project).filter((name) => !spared(name));
+    const candidates = (await this.#below(project)).filter((name) => !spared(name));
     return bytesOf(candidates) >= bytes && (await this.#delete(takeBytes(candidates, bytes)));
   }
 
   /** For a project whose trees have too many entries: deletes the older half of its names. @throws as `Replica.propose` */
   async releaseHalf(project: string): Promise<boolean> {
-    const candidates = this.#below(project);
+    const candidates = await this.#below(project);
     return await this.#delete(candidates.slice(0, Math.ceil(candidates.length / 2)));
   }
 
@@ -69,7 +73,7 @@ export class NameRelease {
       const { total } = state.holdings[limit];
       if (total < LIMITS[limit] * FULL_PART) continue;
       const amountOf = AMOUNTS[limit];
-      const candidates = this.#inOrder(state.names.values()).filter((name) => amountOf(name) > 0);
+      const candidates = (await this.#inOrder(state.names.values())).filter((name) => amountOf(name) > 0);
       const shares = new Shares();
       for (const name of candidates) shares.add(name.project, amountOf(name));
       const surplus = shares.surplus(Math.max(0, shares.total - Math.ceil(total - LIMITS[limit] * TRIMMED_PART)));
@@ -77,14 +81,19 @@ export class NameRelease {
     }
   }
 
-  #below(project: string): readonly ContentName[] {
+  #below(project: string): Promise<readonly ContentName[]> {
     const { names } = this.#dependencies.replica.state;
     return this.#inOrder(names.values().filter((name) => isInProject(name.project, project)));
   }
 
   /** Those of the names that may give way now. */
-  #inOrder(names: IteratorObject<ContentName>): readonly ContentName[] {
-    return [...names.filter((name) => this.#mayGiveWay(name))].sort((a, b) => a.usedAt - b.usedAt);
+  async #inOrder(names: IteratorObject<ContentName>): Promise<readonly ContentName[]> {
+    const candidates: ContentName[] = [];
+    for (const [at, name] of names.toArray().entries()) {
+      if (at > 0 && at % NAMES_PER_TURN === 0) await nextTurn();
+      if (this.#mayGiveWay(name)) candidates.push(name);
+    }
+    return candidates.sort((a, b) => a.usedAt - b.usedAt);
   }
 
   #mayGiveWay(name: ContentName): boolean {

@@ -1,12 +1,15 @@
 import type { Logger } from 'pino';
+import { jobOfPrincipal } from '../../../src/access/auth.ts';
 import { retry } from '../../../src/async/retry.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { ContentName } from '../../../src/content/content-name.ts';
 import { isFinal, isFinalState, type Job } from '../../../src/jobs/job.ts';
+import type { JobSpec } from '../../../src/jobs/spec.ts';
 import type { Schedule } from '../../../src/schedules/schedule.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import { keyOfNeed, type Need, type NeededChange, type StorageLimits } from '../../blobs/needed/needs.ts';
 import type { Replica } from '../replica/replica.ts';
+import { NamedImages } from './named-images.ts';
 import { PipelineNeeds, type PipelineNeedsDependencies } from './pipeline-needs.ts';
 import {
   exemptProjects,
@@ -47,6 +50,7 @@ export class NeedFeed {
   readonly #dependencies: NeedFeedDependencies;
   readonly #needed = new NeededCounts();
   readonly #pipelines: PipelineNeeds;
+  readonly #images = new NamedImages();
   /** The names that are counted, by key. */
   readonly #names = new Map<string, ContentName>();
   readonly #schedules = new Map<string, Schedule>();
@@ -103,8 +107,14 @@ export class NeedFeed {
     return this.#needed.has(need);
   }
 
-  belongsToRunningPipeline(job: JobId): boolean {
-    return this.#pipelines.hasJob(job);
+  /**
+   * Whether an unfinished job or a schedule names this tag or manifest, or a job has pushed it that still runs or whose
+   * pipeline does. That is assumed until the feed has caught up.
+   */
+  needsImage(image: ContentName): boolean {
+    if (!this.isReporting || this.#images.has(image)) return true;
+    const job = jobOfPrincipal(image.owner);
+    return job !== null && (this.#dependencies.replica.state.jobs.has(job) || this.#pipelines.hasJob(job));
   }
 
   /** Counts content as needed before the state does. @returns the function that ends this */
@@ -145,6 +155,7 @@ export class NeedFeed {
   #count(): void {
     for (const part of [this.#needed, this.#names, this.#schedules, this.#awaited, this.#unknown]) part.clear();
     this.#pipelines.clear();
+    this.#images.clear();
     this.#state = 'counting';
     const { jobs, names, schedules, pipelines } = this.#dependencies.replica.state;
     for (const job of jobs.values()) this.#enter(job);
@@ -179,8 +190,18 @@ export class NeedFeed {
     const before = this.#schedules.get(key);
     if (schedule === null) this.#schedules.delete(key);
     else this.#schedules.set(key, schedule);
-    if (schedule !== null) this.#add(needsOfSpec(schedule.spec));
-    if (before !== undefined) this.#drop(needsOfSpec(before.spec));
+    if (schedule !== null) this.#addSpec(schedule.spec);
+    if (before !== undefined) this.#dropSpec(before.spec);
+  }
+
+  #addSpec(spec: JobSpec): void {
+    this.#add(needsOfSpec(spec));
+    this.#images.count(spec, 1);
+  }
+
+  #dropSpec(spec: JobSpec): void {
+    this.#drop(needsOfSpec(spec));
+    this.#images.count(spec, -1);
   }
 
   #add(needs: readonly Need[]): void {
@@ -197,7 +218,7 @@ export class NeedFeed {
   }
 
   #enter({ spec, plan }: Job): void {
-    this.#add(needsOfSpec(spec));
+    this.#addSpec(spec);
     for (const { job: id } of plan.dependsOn) {
       const known = this.#awaited.get(id);
       if (known !== undefined) {
@@ -211,7 +232,7 @@ export class NeedFeed {
 
   /** Reverses `enter`. */
   #leave({ spec, plan }: Job): void {
-    this.#drop(needsOfSpec(spec));
+    this.#dropSpec(spec);
     for (const { job: id } of plan.dependsOn) {
       const known = this.#awaited.get(id);
       if (known === undefined || (known.dependents -= 1) > 0) continue;

@@ -3,6 +3,7 @@ import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { ContentName } from '../../../src/content/content-name.ts';
 import { every } from '../../platform/every.ts';
 import { encodeNodeKey } from '../../platform/libp2p/identity.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
@@ -16,6 +17,7 @@ import { type BlobClient, startBlobClient } from './blob-client.ts';
 import { registerBlobMetrics } from './blob-metrics.ts';
 import { checkBulkPort, CopiesWarning } from './bulk-warnings.ts';
 import { FirstContact } from './first-contact.ts';
+import { ImageRelease } from './image-release.ts';
 import { MemberFeed } from './member-feed.ts';
 import { NameRelease } from './name-release.ts';
 import { NeedFeed, type NeedFeedDependencies } from './need-feed.ts';
@@ -61,7 +63,11 @@ export async function openBlobs(
   const { config, parts, network, membership, isLeaving, onFatal, logger, registry, replica } = dependencies;
   const { self } = network;
   const warning = new CopiesWarning(dependencies.warnings);
-  const names = new NameRelease({ replica, deletionOfImage: () => null, logger });
+  // The feed needs the blob thread, which may ask for room as soon as it has started.
+  let feed: NeedFeed | null = null;
+  const isNeeded = (image: ContentName): boolean => feed?.needsImage(image) ?? true;
+  const images = new ImageRelease({ replica, isNeeded, now: Date.now, logger });
+  const names = new NameRelease({ replica, deletionOfImage: (name) => images.deletionOf(name, 'replaced'), logger });
   const blobs = shutdown.adopt(
     await startBlobClient(
       {
@@ -110,12 +116,15 @@ export async function openBlobs(
   firstContact.start();
   shutdown.defer(() => firstContact.stop());
   const neededBlobs = new NeedFeed({ ...dependencies, blobs });
+  feed = neededBlobs;
   void neededBlobs.start();
   shutdown.defer(() => neededBlobs.stop());
   const storage = new StorageAdmission({ replica, feed: neededBlobs, names, blobs });
   replica.setGate(storage);
   const keepRoom = (): void => {
-    if (replica.isLeader) names.keepRoom().catch((err: unknown) => logger.info({ err }, 'names could not be deleted'));
+    if (!replica.isLeader) return;
+    names.keepRoom().catch((err: unknown) => logger.info({ err }, 'names could not be deleted'));
+    images.deleteExpired().catch((err: unknown) => logger.info({ err }, 'expired images could not be deleted'));
   };
   shutdown.adopt(every(COUNT_NAMES_EVERY_MS, keepRoom).unref(), (timer) => timer.stop());
   return { blobs, blobMembers, firstContact, neededBlobs, storage };

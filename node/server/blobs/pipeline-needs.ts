@@ -34,6 +34,8 @@ export class PipelineNeeds {
   readonly #dependencies: PipelineNeedsDependencies;
   readonly #running = new Map<GroupId, Running>();
   readonly #loading = new Set<Running>();
+  /** The jobs of all running pipelines. */
+  readonly #jobs = new Set<JobId>();
 
   constructor(dependencies: PipelineNeedsDependencies) {
     this.#dependencies = dependencies;
@@ -45,13 +47,14 @@ export class PipelineNeeds {
   }
 
   hasJob(id: JobId): boolean {
-    return this.#running.values().some(({ ofJobs }) => ofJobs.has(id));
+    return this.#jobs.has(id);
   }
 
   /** Forgets all pipelines without dropping their needs. */
   clear(): void {
     this.#running.clear();
     this.#loading.clear();
+    this.#jobs.clear();
   }
 
   /** To be called when a pipeline or its group has changed. */
@@ -87,6 +90,7 @@ export class PipelineNeeds {
     if (running === undefined) return;
     this.#running.delete(id);
     this.#loading.delete(running);
+    for (const job of running.ofJobs.keys()) this.#jobs.delete(job);
     this.#dependencies.replace([...running.own, ...running.ofJobs.values().flatMap((needs) => needs)], []);
   }
 
@@ -110,6 +114,7 @@ export class PipelineNeeds {
     const needs = needsOfJob(job);
     this.#dependencies.replace(ofJobs.get(job.id) ?? [], needs);
     ofJobs.set(job.id, needs);
+    this.#jobs.add(job.id);
   }
 }
 

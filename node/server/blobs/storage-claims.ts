@@ -1,5 +1,5 @@
 import type { Principal } from '../../../src/access/auth.ts';
-import { type ContentName, nameKey, permitNames } from '../../../src/content/content-name.ts';
+import { type ContentName, IMAGE_SPACE, nameKey, permitNames } from '../../../src/content/content-name.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
@@ -14,6 +14,7 @@ import {
   resultsNamedBy,
   type UpdateTestRunCommand,
 } from '../../../src/state/commands/test-runs.ts';
+import { restoredWith } from '../../../src/state/content/replaced-images.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import { isExempt, type Need, type StorageLimits } from '../../blobs/needed/needs.ts';
@@ -130,6 +131,12 @@ function ofInputs(caller: Caller, needs: readonly Need[]): readonly Claim[] {
   return [{ project, use: 'inputs', needs, names: new Set(), namedBytes: 0, mayReleaseNames: true }];
 }
 
+/** An index that lists replaced images makes their layers count towards the share again. */
+function needsOfPush(names: ClusterState['names'], name: NewName): readonly Need[] {
+  const restored = name.space === IMAGE_SPACE ? restoredWith(names, name) : [];
+  return [name, ...restored.map(({ replaced: _, ...lasting }) => lasting)].flatMap(needsOfName);
+}
+
 function ofNames({ names }: ClusterState, caller: Caller, { set, deleted }: NameChange): readonly Claim[] {
   const isPermitted = set.every(({ project }) => mayIn(caller, 'blobs:write', project));
   if (!isPermitted || (caller.kind !== 'system' && permitNames(caller, set) !== null)) return [];
@@ -139,7 +146,7 @@ function ofNames({ names }: ClusterState, caller: Caller, { set, deleted }: Name
     ([project, added]) => ({
       project,
       use: 'names',
-      needs: added.flatMap(needsOfName),
+      needs: added.flatMap((name) => needsOfPush(names, name)),
       names: new Set(added.map(nameKey)),
       namedBytes: names.bytes.growth(
         added,

@@ -1,7 +1,13 @@
-import type { Identity } from '../../../src/access/auth.ts';
+import { type Identity, SYSTEM } from '../../../src/access/auth.ts';
 import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import { type ContentName, nameKey, needsRenewal } from '../../../src/content/content-name.ts';
+import { manifestOf } from '../../../src/state/content/replaced-images.ts';
+import { unrecordedMs } from '../../../src/state/content/unused-images.ts';
+import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { StateAccess } from './state-access.ts';
+
+/** For what the cluster does with names on behalf of a job or a client. */
+export const CLUSTER: Identity = { principal: SYSTEM, scopes: [] };
 
 type DebugLogger = { debug(fields: object, message: string): void };
 
@@ -19,7 +25,17 @@ export class NameUses {
 
   /** Returns at once. A use that cannot be recorded changes nothing for the user: a later one will be. */
   record(identity: Identity, name: ContentName): void {
-    if (!needsRenewal(name, Date.now())) return;
+    if (needsRenewal(name, Date.now())) this.#propose(identity, name);
+  }
+
+  /** Like `record`, for a tag or a manifest that is pulled or run. The use is recorded at the manifest. */
+  recordImage(state: Pick<ClusterState, 'names' | 'projects'>, image: ContentName): void {
+    const manifest = manifestOf(state.names, image);
+    if (manifest === undefined || Date.now() - manifest.usedAt <= unrecordedMs(state, image.project)) return;
+    this.#propose(CLUSTER, manifest);
+  }
+
+  #propose(identity: Identity, name: ContentName): void {
     const key = nameKey(name);
     const { space, project } = name;
     void this.#recording.run(key, () =>

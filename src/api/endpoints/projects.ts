@@ -6,6 +6,7 @@ import { resourcesSchema } from '../../jobs/spec.ts';
 import type { ProjectLimits } from '../../projects/project-settings.ts';
 import {
   changeQuery,
+  lifetimeMs,
   limitsBody,
   nameParams,
   namesQuery,
@@ -38,6 +39,12 @@ export const projectBody = z.strictObject({
     })
     .optional()
     .describe('Limits for its jobs in all queues, including those of the projects below it. Null: no limit.'),
+  imageTtl: lifetimeMs
+    .nullable()
+    .optional()
+    .describe(
+      'A duration: its images, also those with tags, are deleted when they were neither pushed nor pulled for this long. Null: as in the project above it, or never. Needs level 5.',
+    ),
 });
 
 export const listProjects = endpoint({
@@ -72,15 +79,16 @@ export const setProject = endpoint({
   method: 'PUT',
   path: '/v1/projects/:name',
   scope: 'cluster:write',
-  summary: 'Change the weight and limits of a project; omitted fields are unchanged',
+  summary: 'Change the settings of a project; omitted fields are unchanged',
   params: nameParams,
   query: changeQuery,
   body: jsonBody(projectBody),
   responses: project,
-  command({ params, query: { ifIndex }, body: { weight, limits } }) {
+  command({ params, query: { ifIndex }, body: { weight, limits, imageTtl } }) {
     const change = {
       ...(weight === undefined ? {} : { weight }),
       ...(limits === undefined ? {} : { limits: toProjectLimits(limits) }),
+      ...(imageTtl === undefined ? {} : { imageTtlMs: imageTtl }),
     };
     return { kind: 'setProject', name: params.name, change, ...(ifIndex !== undefined && { ifIndex }) };
   },

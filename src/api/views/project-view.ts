@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { dominantShare, NO_USE } from '../../queue/use.ts';
 import { type ClusterState, projectSettingsOf } from '../../state/tables/state.ts';
 import { storageOf } from '../../state/admission/quotas.ts';
+import { imageExpiryOf } from '../../state/content/unused-images.ts';
 import { count } from '../fields/fields.ts';
 import { limitsView, share, toLimitsView } from './queue-view.ts';
 import { resourcesView, toResourcesView } from './resources-view.ts';
@@ -21,6 +22,13 @@ export const projectView = z
         requests: z.int().nullable().describe('HTTP requests per second, at each node.'),
       })
       .describe('Limits for its jobs in all queues together. Null: no limit.'),
+    imageExpiry: z
+      .object({
+        ttlMs: z.int().describe('Images are deleted when they were neither pushed nor pulled for this long.'),
+        project: z.string().describe('The project that has this setting: this one, or one above it.'),
+      })
+      .optional()
+      .describe('Absent: its images do not expire.'),
     queued: count.describe('Jobs that are waiting or queued.'),
     running: count.describe('Live attempts.'),
     used: resourcesView,
@@ -38,6 +46,7 @@ export type ProjectView = Wire<typeof projectView>;
 export function toProjectView(state: ClusterState, name: string): ProjectView {
   const { weight, limits } = projectSettingsOf(state, name);
   const { queued, use } = state.projectUse.accounts.get(name) ?? { queued: 0, use: NO_USE };
+  const imageExpiry = imageExpiryOf(state, name);
   return {
     name,
     weight,
@@ -48,6 +57,7 @@ export function toProjectView(state: ClusterState, name: string): ProjectView {
       logs: limits.logBytes,
       requests: limits.requests,
     },
+    ...(imageExpiry !== null && { imageExpiry }),
     queued,
     running: use.running,
     used: toResourcesView(use.taken),

@@ -1,22 +1,30 @@
 import { type ContentName, IMAGE_SPACE } from '../content-name.ts';
-import { prefixesOf } from './repository.ts';
+import { isManifestName, pathOfImage, prefixesOf } from './repository.ts';
 
 /** The attribute of manifests that list other manifests. */
 export const INDEX_ATTRIBUTE = { lists: 'manifests' } as const;
 
 const NONE: ReadonlySet<string> = new Set();
 
-/** The names of a repository that refer to its manifests, by the digest of the manifest. */
-interface RepositoryLinks {
+/** The names of a repository, and those that refer to its manifests by the digest of the manifest. */
+export interface RepositoryLinks {
+  readonly project: string;
+  readonly path: string;
+  /** The names of its manifests. */
+  readonly manifests: Set<string>;
+  /** How many of its manifests list a blob or another manifest. */
+  readonly parts: Map<string, number>;
   readonly tags: NamesByDigest;
   /** The manifests that list it. */
   readonly indexes: NamesByDigest;
+  /** Those of the `indexes` that are not replaced. */
+  readonly lastingIndexes: NamesByDigest;
   /** The manifests with it as their subject, such as signatures. */
   readonly referrers: NamesByDigest;
 }
 
 interface Link {
-  readonly from: keyof RepositoryLinks;
+  readonly from: 'tags' | 'indexes' | 'lastingIndexes' | 'referrers';
   readonly digest: string;
 }
 
@@ -26,37 +34,52 @@ export type ManifestDeletion =
   /** The index would be incomplete. */
   | { readonly kind: 'listed'; readonly index: string };
 
-export function isIndex({ attributes }: ContentName): boolean {
+export function isIndex({ attributes }: Pick<ContentName, 'attributes'>): boolean {
   return attributes['lists'] === INDEX_ATTRIBUTE.lists;
 }
 
 /**
- * Finds what refers to a manifest without a search through all images, since a repository may have tens of thousands.
- * It is derived from the names for content, and in no certain order.
+ * Finds what a repository has and what refers to a manifest without a search through all images, since there may be tens
+ * of thousands. It is derived from the names for content, and in no certain order.
  */
 export class ManifestLinks {
-  /** Only those in which anything refers to a manifest. */
+  /** Only those that have a name. */
   readonly #repositories = new Map<string, RepositoryLinks>();
 
-  of(project: string, path: string): RepositoryLinks {
-    return this.#repositories.get(repositoryKey(project, path)) ?? noLinks();
+  get isEmpty(): boolean {
+    return this.#repositories.size === 0;
   }
 
+  has(project: string, path: string): boolean {
+    return this.#repositories.has(repositoryKey(project, path));
+  }
+
+  of(project: string, path: string): RepositoryLinks {
+    return this.#repositories.get(repositoryKey(project, path)) ?? noLinks(project, path);
+  }
+
+  repositories(): IteratorObject<RepositoryLinks> {
+    return this.#repositories.values();
+  }
+
+  /** Names that are not those of images are ignored. */
   add(name: ContentName): void {
-    const found = findLinks(name);
-    if (found === null || found.links.length === 0) return;
-    const known = this.#repositories.get(found.repository) ?? noLinks();
-    this.#repositories.set(found.repository, known);
-    for (const { from, digest } of found.links) known[from].add(digest, name.name);
+    if (!isImage(name)) return;
+    const known = this.of(name.project, pathOfImage(name.name));
+    this.#repositories.set(repositoryKey(known.project, known.path), known);
+    for (const { from, digest } of findLinks(name)) known[from].add(digest, name.name);
+    if (!isManifestName(name.name)) return;
+    known.manifests.add(name.name);
+    count(known.parts, name.parts, 1);
   }
 
   remove(name: ContentName): void {
-    const found = findLinks(name);
-    const known = found === null ? undefined : this.#repositories.get(found.repository);
-    if (found === null || known === undefined) return;
-    for (const { from, digest } of found.links) known[from].remove(digest, name.name);
-    if (known.tags.isEmpty && known.indexes.isEmpty && known.referrers.isEmpty) {
-      this.#repositories.delete(found.repository);
+    if (!isImage(name)) return;
+    const known = this.of(name.project, pathOfImage(name.name));
+    for (const { from, digest } of findLinks(name)) known[from].remove(digest, name.name);
+    if (known.manifests.delete(name.name)) count(known.parts, name.parts, -1);
+    if (known.manifests.size === 0 && known.tags.isEmpty) {
+      this.#repositories.delete(repositoryKey(known.project, known.path));
     }
   }
 
@@ -76,6 +99,10 @@ class NamesByDigest {
     return this.#names.get(digest) ?? NONE;
   }
 
+  *all(): Generator<string, void> {
+    for (const names of this.#names.values()) yield* names;
+  }
+
   add(digest: string, name: string): void {
     const known = this.#names.get(digest);
     if (known === undefined) this.#names.set(digest, new Set([name]));
@@ -89,21 +116,42 @@ class NamesByDigest {
   }
 }
 
-function noLinks(): RepositoryLinks {
-  return { tags: new NamesByDigest(), indexes: new NamesByDigest(), referrers: new NamesByDigest() };
+function noLinks(project: string, path: string): RepositoryLinks {
+  return {
+    project,
+    path,
+    manifests: new Set(),
+    parts: new Map(),
+    tags: new NamesByDigest(),
+    indexes: new NamesByDigest(),
+    lastingIndexes: new NamesByDigest(),
+    referrers: new NamesByDigest(),
+  };
 }
 
-/** Null: it is not the name of an image. */
-function findLinks(name: ContentName): { readonly repository: string; readonly links: readonly Link[] } | null {
-  if (name.space !== IMAGE_SPACE) return null;
-  // `PATH:TAG` or `PATH@DIGEST`, see `Repository`.
-  const end = name.name.search(/[:@]/);
-  if (end === -1) return null;
-  const repository = repositoryKey(name.project, name.name.slice(0, end));
-  if (name.name[end] === ':') return { repository, links: [{ from: 'tags', digest: name.digest }] };
+/** Whether it is `PATH:TAG` or `PATH@DIGEST`, see `Repository`. */
+function isImage({ space, name }: ContentName): boolean {
+  return space === IMAGE_SPACE && /[:@]/.test(name);
+}
+
+function findLinks(name: ContentName): readonly Link[] {
+  if (!isManifestName(name.name)) return [{ from: 'tags', digest: name.digest }];
+  const links: Link[] = [];
+  for (const digest of isIndex(name) ? name.parts : []) {
+    links.push({ from: 'indexes', digest });
+    if (name.replaced !== true) links.push({ from: 'lastingIndexes', digest });
+  }
   const subject = name.attributes['subject'];
-  const listed = isIndex(name) ? name.parts.map((digest) => ({ from: 'indexes', digest }) as const) : [];
-  return { repository, links: subject === undefined ? listed : [...listed, { from: 'referrers', digest: subject }] };
+  if (subject !== undefined) links.push({ from: 'referrers', digest: subject });
+  return links;
+}
+
+function count(counts: Map<string, number>, digests: readonly string[], by: 1 | -1): void {
+  for (const digest of digests) {
+    const uses = (counts.get(digest) ?? 0) + by;
+    if (uses > 0) counts.set(digest, uses);
+    else counts.delete(digest);
+  }
 }
 
 /** A project contains no blank. */

@@ -55,6 +55,16 @@ export function prefixesOf({ path }: Pick<Repository, 'path'>): { readonly tags:
   return { tags: `${path}:`, manifests: `${path}@` };
 }
 
+/** @param name of a tag or a manifest in the replicated state */
+export function pathOfImage(name: string): string {
+  return name.slice(0, name.search(/[:@]/));
+}
+
+/** @param name of a tag or a manifest in the replicated state */
+export function isManifestName(name: string): boolean {
+  return name.includes('@');
+}
+
 /** The name of an image in the replicated state. @param reference a tag or a digest */
 export function nameOfImage({ project, path }: Pick<Repository, 'project' | 'path'>, reference: string): NameReference {
   const { tags, manifests } = prefixesOf({ path });

@@ -87,6 +87,9 @@ export const raiseLevel = defineLogCommand({
     );
     for (const group of idle.toSorted((a, b) => (a.id < b.id ? -1 : 1))) changes.putGroup(group);
     if (!levelHas(before, 'keptJobLimits') && levelHas(level, 'keptJobLimits')) noteLimitsOfSchedules(changes);
+    if (!levelHas(before, 'unusedImages') && levelHas(level, 'unusedImages') && !state.names.images.isEmpty) {
+      state.cluster = { ...state.cluster, pullsRecordedSince: changes.now.at };
+    }
     return DONE;
   },
 });

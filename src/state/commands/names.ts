@@ -5,6 +5,7 @@ import {
   isKeyPart,
   isName,
   isString,
+  isTime,
   listOf,
   oneOf,
   optional,
@@ -18,6 +19,7 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Holding } from '../../base/shares.ts';
 import {
   CACHE_SPACE,
+  type ContentName,
   IMAGE_SPACE,
   type NamedContent,
   nameKey,
@@ -26,10 +28,14 @@ import {
   UPLOAD_SPACE,
 } from '../../content/content-name.ts';
 import { manifestDeletion } from '../../content/images/manifest-links.ts';
+import { nameOfImage } from '../../content/images/repository.ts';
 import { permitWithAccess } from '../access/delegation.ts';
 import { isUnprotectedCaller, refuseProtectedNames } from '../admission/protected-refs.ts';
 import { refuseFullStorage, refuseOverShare } from '../admission/quotas.ts';
-import { DONE } from '../tables/change-set.ts';
+import { notePushedImages, noteRemovedImages, pinImages } from '../content/replaced-images.ts';
+import { findUnusedImage, type UnusedReason } from '../content/unused-images.ts';
+import { type ChangeSet, DONE } from '../tables/change-set.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
 
@@ -98,6 +104,10 @@ export const changeNames = defineLogCommand({
     });
     const refusal = refuseNames(state, set, leaving);
     if (refusal !== null) return refusal;
+    const formerImages = trackedImages(state, [...leaving, ...set]).flatMap(
+      (name) => state.names.get(nameKey(name)) ?? [],
+    );
+    if (isUnprotected) pinImages(changes, trackedImages(state, set));
     for (const name of leaving) changes.put(state.names, nameKey(name), null);
     let existed = set.length > 0;
     for (const { space, project, name, digest, content, parts, bytes, attributes, ttlMs } of set) {
@@ -110,6 +120,8 @@ export const changeNames = defineLogCommand({
       const mark = isUnprotected && space === IMAGE_SPACE && { byUnprotectedJob: true as const };
       changes.put(state.names, key, { space, project, name, ...what, owner: by, ...mark, ...times });
     }
+    notePushedImages(changes, trackedImages(state, given));
+    noteRemovedImages(changes, formerImages);
     for (const project of new Set(set.filter(({ space }) => space === CACHE_SPACE).map((name) => name.project))) {
       const surplus = state.names.caches.surplus(project, LIMITS.cacheBytes, new Set(set.map(nameKey)));
       for (const key of surplus) changes.put(state.names, key, null);
@@ -118,6 +130,11 @@ export const changeNames = defineLogCommand({
   },
 });
 export type ChangeNamesCommand = CommandOf<typeof changeNames>;
+
+/** Those of the names whose changes can mark images as replaced, or remove that mark. */
+function trackedImages<Name extends NameReference>(state: ClusterState, names: readonly Name[]): readonly Name[] {
+  return clusterHas(state, 'unusedImages') ? names.filter(({ space }) => space === IMAGE_SPACE) : [];
+}
 
 function isKnownImage({ names }: ClusterState, name: NewName): boolean {
   return name.space === IMAGE_SPACE && names.get(nameKey(name))?.digest === name.digest;
@@ -205,7 +222,38 @@ export const deleteManifest = defineLogCommand({
       ? refuseProtectedNames(changes.state, deletion.names)
       : null;
     if (denied !== null) return denied;
-    for (const name of deletion.names) changes.put(names, nameKey(name), null);
+    deleteImage(changes, deletion.names);
     return DONE;
   },
 });
+
+/** From the cluster: like `deleteManifest`, but nothing changes if the image was pushed or used since it was read. */
+export const deleteUnusedImage = defineLogCommand({
+  kind: 'deleteUnusedImage',
+  fields: {
+    project: isKeyPart,
+    path: textOf(LIMITS.contentNameLength),
+    digest: isDigest,
+    reason: oneOf<UnusedReason[]>('replaced', 'expired'),
+    /** As in `UnusedImage`. */
+    usedAt: isTime,
+  },
+  feature: 'unusedImages',
+  scope: null,
+  system: 'may',
+  apply(changes, { digest, reason, usedAt, ...repository }) {
+    const { state, now } = changes;
+    const manifest = state.names.get(nameKey(nameOfImage(repository, digest)));
+    const image = manifest === undefined ? null : findUnusedImage(state, manifest, reason, now.at);
+    if (image === null || image.usedAt !== usedAt) return DONE;
+    // What stays of a replaced image has been pushed again by its digest, and must not be marked.
+    if (reason === 'replaced') for (const name of image.names) changes.put(state.names, nameKey(name), null);
+    else deleteImage(changes, image.names);
+    return DONE;
+  },
+});
+
+function deleteImage(changes: ChangeSet, names: readonly ContentName[]): void {
+  for (const name of names) changes.put(changes.state.names, nameKey(name), null);
+  noteRemovedImages(changes, trackedImages(changes.state, names));
+}

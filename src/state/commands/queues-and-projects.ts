@@ -88,6 +88,7 @@ const isProjectChange = partialShape({
     logBytes: orNull(isCount),
     requests: orNull(isPositive),
   } satisfies ChecksOf<ProjectLimits>),
+  imageTtlMs: orNull(isPositive),
 } satisfies ChecksOf<ProjectChange>);
 
 /** Changes what a project may use; what is left out stays as it is. */
@@ -95,7 +96,10 @@ export const setProject = defineLogCommand({
   kind: 'setProject',
   fields: { name: isName, change: isProjectChange, ifIndex: optional(isCount) },
   feature: 'projectSettings',
-  featuresOfFields: ({ ifIndex }) => [ifIndex !== undefined && 'conditionalChanges'],
+  featuresOfFields: ({ change, ifIndex }) => [
+    ifIndex !== undefined && 'conditionalChanges',
+    'imageTtlMs' in change && 'unusedImages',
+  ],
   scope: 'cluster:write',
   system: 'mayNot',
   audit: ({ name }) => ({ action: 'setProject', kind: 'project', objects: [name] }),

@@ -18,7 +18,7 @@ export { deletePipelineSettings, setPipelineSettings } from './pipeline-settings
 export { createSchedule, deleteSchedule, setSchedule } from './schedules.ts';
 export { fireSchedule, planSchedule, triggerSchedule } from './schedule-firings.ts';
 export { deleteSecret, setSecret } from './secrets.ts';
-export { changeNames, deleteManifest, useName } from './names.ts';
+export { changeNames, deleteManifest, deleteUnusedImage, useName } from './names.ts';
 export { deleteProject, resetQueue, setProject, setQueue } from './queues-and-projects.ts';
 export { drainRunner, leaveRunner, loseRunner, registerRunner, stopRunner } from './runners.ts';
 export { deletePool, pausePool, setPool, setPoolManager } from './pools.ts';

@@ -12,8 +12,6 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   readonly caches = new CachesByUse(this);
   readonly bytes = new NamedBytes();
   readonly #groups = new Map<string, Map<string, ContentName>>();
-  /** How many names list a blob. */
-  readonly #uses = new Map<string, number>();
 
   constructor() {
     super('contentName', {
@@ -27,11 +25,6 @@ export class NameTable extends Table<'contentName', string, ContentName> {
     });
   }
 
-  /** Whether any name lists the blob besides its digest. */
-  isPart(blob: string): boolean {
-    return this.#uses.has(blob);
-  }
-
   /** Those of one space and project by name, in any order. */
   in(space: string, project: string): ReadonlyMap<string, ContentName> {
     return this.#groups.get(`${space} ${project}`) ?? NONE;
@@ -40,7 +33,6 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   override set(key: string, value: ContentName): this {
     const before = this.get(key);
     if (before !== undefined) this.#unlink(key, before);
-    this.#count(value.parts, 1);
     this.images.add(value);
     this.caches.add(key, value);
     this.bytes.add(value);
@@ -63,7 +55,6 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   }
 
   override clear(): void {
-    this.#uses.clear();
     this.#groups.clear();
     this.images.clear();
     this.caches.clear();
@@ -72,18 +63,9 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   }
 
   #unlink(key: string, name: ContentName): void {
-    this.#count(name.parts, -1);
     this.images.remove(name);
     this.caches.remove(key, name);
     this.bytes.remove(name);
-  }
-
-  #count(parts: readonly string[], by: 1 | -1): void {
-    for (const part of parts) {
-      const uses = (this.#uses.get(part) ?? 0) + by;
-      if (uses > 0) this.#uses.set(part, uses);
-      else this.#uses.delete(part);
-    }
   }
 }
 

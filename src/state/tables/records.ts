@@ -252,6 +252,8 @@ export interface ClusterRecord {
   readonly purgedAt?: number;
   /** The default for queues without this setting. Absent: `enforce` from level 2 on. */
   readonly memory?: 'reserve';
+  /** The images from before this time may have been pulled until then. Absent: every pull was recorded. */
+  readonly pullsRecordedSince?: Timestamp;
   /** The ends of the audit log. Absent: it is empty. */
   readonly audit?: AuditEnds;
   /** Absent: the cluster key was never rotated. */

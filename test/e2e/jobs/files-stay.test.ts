@@ -5,6 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { Problem, ProjectView } from '../../../src/api/views/views.ts';
 import { formatName } from '../../../src/content/cas/digest.ts';
 import { encodeDirectory } from '../../../src/content/cas/directory.ts';
+import { IMAGE_TYPE } from '../../../src/content/images/manifest.ts';
 import { digestOf } from '../../support/digest-of.ts';
 import { NodeApi } from '../../support/nodes/node-api.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
@@ -90,4 +91,28 @@ it('a team is charged for its inputs, and evicts no outputs of another team', as
   await api.http.send('PUT', '/v1/projects/a', { body: JSON.stringify({ limits: { storage: '11MiB' } }) });
   expect(await submitWith(MIB)).toEqual({ name: 'storage', value: 11 * MIB });
   expect((await api.http.get(`/v1/jobs/${other.id}/outputs/out`)).status).toBe(200);
+});
+
+it('a team pushes three times the whole store to one tag, and its replaced images give way', async () => {
+  const { http } = await cluster().node(0).requireFile();
+  const authorization = `Bearer ${await cluster().node(0).api.teamToken('shop')}`;
+  const ask = async (method: string, path: string, body: Buffer<ArrayBuffer> | null = null): Promise<number> => {
+    const headers = { authorization, 'content-type': IMAGE_TYPE };
+    const answer = await fetch(`http://${http}/v2/shop/app/${path}`, { method, headers, body });
+    await answer.arrayBuffer();
+    return answer.status;
+  };
+  const push = async (tag: string) => {
+    const bytes = randomBytes(MIB / 2);
+    const layer = formatName(digestOf(bytes));
+    expect(await ask('POST', `blobs/uploads/?digest=${layer}`, bytes)).toBe(201);
+    const manifest = Buffer.from(JSON.stringify({ schemaVersion: 2, layers: [{ digest: layer, size: bytes.length }] }));
+    expect(await ask('PUT', `manifests/${tag}`, manifest)).toBe(201);
+    return { layer, manifest: formatName(digestOf(manifest)) };
+  };
+  const release = await push('1.0');
+  const oldest = await push('main');
+  for (let pushes = 0; pushes < 48; pushes += 1) await push('main');
+  expect(await ask('GET', `manifests/${oldest.manifest}`)).toBe(404);
+  expect(await ask('GET', `blobs/${release.layer}`)).toBe(200);
 });

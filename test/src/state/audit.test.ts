@@ -55,6 +55,7 @@ describe('the audit log', () => {
         "clock",
         "compareState",
         "createCluster",
+        "deleteUnusedImage",
         "endBackup",
         "endDeadlock",
         "endGitlabJob",

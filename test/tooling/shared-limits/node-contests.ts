@@ -152,7 +152,7 @@ async function blobUploads(): Promise<Contest> {
   const uploads = uploadsTo(await openStore(await tempFolder()), { uploads: LIMIT });
   onTestFinished(() => uploads.close());
   const blobs = Object.assign(new FakeBlobs(), { uploads });
-  const served = await serve(core, { blobs, layerRoutes: httpRoutes({ core, blobs, mirror: NO_MIRROR }) });
+  const served = await serve(core, { blobs, layerRoutes: httpRoutes({ core, blobs, mirror: NO_MIRROR, logger }) });
   return {
     take(project) {
       // The project of an image is the first level of its name.
@@ -191,7 +191,7 @@ async function mirrorFetches(): Promise<Contest> {
     { blobs: fetcher as never, replica, warnings: { set: () => {} }, logger },
     registries,
   );
-  const served = await serve(core, { blobs, layerRoutes: httpRoutes({ core, blobs, mirror }) });
+  const served = await serve(core, { blobs, layerRoutes: httpRoutes({ core, blobs, mirror, logger }) });
   const trap = new Trap();
   return {
     take(project) {

@@ -1,5 +1,6 @@
 import type { ProjectView } from '../../../../src/api/views/views.ts';
 import { formatShare, formatSize } from '../../../../src/api/wording/format.ts';
+import { formatDuration } from '../../../../src/base/units.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { ProjectRequest } from '../../../../src/client/resources/scheduling-clients.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
@@ -46,7 +47,11 @@ function requestOf(options: OptionsOf<typeof PROJECT.subcommands.set>): ProjectR
     logs: sizeLimitOf(maxLogs),
     requests: limitOf(maxRequests),
   });
-  const request = omitUndefined({ weight, limits: Object.keys(limits).length === 0 ? undefined : limits });
+  const request = omitUndefined({
+    weight,
+    limits: Object.keys(limits).length === 0 ? undefined : limits,
+    imageTtl: limitOf(options.imageTtl),
+  });
   if (Object.keys(request).length === 0) throw new UsageError('no setting was given', 'quorate project set --help');
   return request;
 }
@@ -64,8 +69,15 @@ function describeProject(view: ProjectView): string {
     ['jobs', `${queued} queued, ${running} running, ${formatShare(share)} of the cluster`],
     ['stored', `${formatSize(stored.files)} of files${inputs}, ${formatSize(stored.logs)} of logs`],
     ['limits', formatProjectLimits(view) || 'none'],
+    ['images', formatImageExpiry(view)],
     ['settings', index === null ? 'defaults' : null],
   ]);
+}
+
+function formatImageExpiry({ name, imageExpiry }: ProjectView): string | null {
+  if (imageExpiry === undefined) return null;
+  const origin = imageExpiry.project === name ? '' : ` (set for ${imageExpiry.project})`;
+  return `deleted after ${formatDuration(imageExpiry.ttlMs)} without a push or pull${origin}`;
 }
 
 function projectRow(view: ProjectView): readonly string[] {

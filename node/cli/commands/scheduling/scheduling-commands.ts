@@ -26,7 +26,7 @@ export const PROJECT = defineCommand({
       operands: { '[NAME]': 'name of the project (default: that of your token)' },
     },
     set: {
-      description: 'change the weight or limits of a project, including its subprojects; other settings are kept',
+      description: 'change the settings of a project, including its subprojects; other settings are kept',
       operands: PROJECT_OPERANDS,
       flags: {
         '--weight <N>': { help: 'share of the cluster relative to other projects (default: 1)', parse: atLeastOne },
@@ -37,6 +37,7 @@ export const PROJECT = defineCommand({
         '--max-storage <SIZE>': 'maximum total size of inputs, outputs, caches and images, or "none"',
         '--max-logs <SIZE>': 'maximum total size of job logs, or "none"',
         '--max-requests <N>': { help: 'maximum requests per second to each node, or "none"', parse: atLeastOneOrNone },
+        '--image-ttl <DURATION>': 'delete images that were neither pushed nor pulled for this long, or "none"',
       },
     },
     delete: { description: 'delete the settings of a project; its jobs are kept', operands: PROJECT_OPERANDS },

@@ -49,7 +49,10 @@ async function mirrorAt(level: number, registries: readonly Pick<ImageRegistry, 
   const mirror = new MirroredImages({ blobs, replica, warnings, logger }, mirrors);
   // Nothing is pushed here.
   const served = blobs as unknown as BlobStore;
-  const { ask, port } = await serve(core, { blobs: served, layerRoutes: httpRoutes({ core, blobs: served, mirror }) });
+  const { ask, port } = await serve(core, {
+    blobs: served,
+    layerRoutes: httpRoutes({ core, blobs: served, mirror, logger }),
+  });
   const pathOf = ({ host }: Pick<ImageRegistry, 'host'>) => `/v2/${host}/team/app`;
   return {
     ask,

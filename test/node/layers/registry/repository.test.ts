@@ -1,34 +1,43 @@
-import { expect, it, vi } from 'vitest';
-import { BlobFinder } from '../../../../node/layers/registry/repository.ts';
-import { repositoryOf } from '../../../../src/content/images/repository.ts';
-import { changeNames, TestReplica } from '../../../src/builders.ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { digestOf, serveRegistry } from './serve-registry.ts';
 
-const APP = repositoryOf('team/app');
+it('has a blob as long as one of its manifests lists it', async () => {
+  const registry = await serveRegistry();
+  const statusOfConfig = async (repository: string) =>
+    (await registry.ask('HEAD', `/v2/${repository}/blobs/${digestOf('{}')}`)).status;
+  const first = await registry.pushImage('team/app', '1', 'first');
+  const second = await registry.pushImage('team/app', '2', 'second');
+  expect(await statusOfConfig('team/other')).toBe(404);
+  await registry.ask('DELETE', `/v2/team/app/manifests/${first}`);
+  expect(await statusOfConfig('team/app')).toBe(200);
+  await registry.ask('DELETE', `/v2/team/app/manifests/${second}`);
+  expect(await statusOfConfig('team/app')).toBe(404);
+});
 
-it('a blob is searched in the manifests of a repository once, and found as long as one of them lists it', () => {
-  const replica = TestReplica.founded();
-  replica.system({ kind: 'raiseLevel', level: 2 });
-  const manifest = (name: string, ...parts: string[]) => changeNames(['image', 'team', name], { parts });
-  replica.local(manifest('app@sha256:1', 'sha256:a', 'sha256:b'), manifest('other@sha256:2', 'sha256:c'));
-  const { state } = replica;
-  const search = vi.spyOn(state.names, 'in');
-  const finder = new BlobFinder();
-  /** Whether it is found, and whether all manifests were searched: two names are looked up first. */
-  const has = (digest: string) => {
-    search.mockClear();
-    return [finder.has(state, APP, digest), search.mock.calls.length > 2];
+it('answers pushes, pulls and lists without a search through the images of the project', async () => {
+  const registry = await serveRegistry();
+  await registry.pushImage('team/other', '1', 'shared');
+  const images = registry.core.replica.state.names.in('image', 'team');
+  const iterate = (): never => {
+    throw new Error('a search through all images');
   };
-  expect([has('sha256:a'), has('sha256:a'), has('sha256:b')]).toEqual([
-    [true, true],
-    [true, false],
-    [true, false],
-  ]);
-  expect([has('sha256:c'), has('sha256:new')]).toEqual([
-    [false, true],
-    [false, false],
-  ]);
-  replica.local(manifest('app@sha256:3', 'sha256:b'));
-  const deleted = [{ space: 'image', project: 'team', name: 'app@sha256:1' }];
-  replica.local({ kind: 'changeNames', set: [], deleted, owner: null });
-  expect([has('sha256:a')[0], has('sha256:b')[0]]).toEqual([false, true]);
+  Object.assign(images, { keys: iterate, values: iterate, entries: iterate, [Symbol.iterator]: iterate });
+  expect((await registry.ask('HEAD', `/v2/team/app/blobs/${digestOf('shared')}`)).status).toBe(404);
+  const digest = await registry.pushImage('team/app', '1', 'shared');
+  for (const path of ['manifests/1', `blobs/${digestOf('shared')}`, 'tags/list', `referrers/${digest}`]) {
+    expect((await registry.ask('GET', `/v2/team/app/${path}`)).status).toBe(200);
+  }
+});
+
+it.each(['GET', 'HEAD'])('records %s of a tag as a use of its manifest', async (method) => {
+  const registry = await serveRegistry();
+  const { replica, proposed } = registry.core;
+  const digest = await registry.pushImage('team/app', 'main');
+  replica.at += 2 * 60 * 60 * 1000;
+  vi.setSystemTime(replica.at);
+  onTestFinished(() => void vi.useRealTimers());
+  await registry.ask(method, '/v2/team/app/manifests/main');
+  await registry.ask(method, '/v2/team/app/manifests/main');
+  const uses = proposed.filter(({ kind }) => kind === 'useName');
+  expect(uses).toEqual([{ kind: 'useName', space: 'image', project: 'team', name: `app@${digest}` }]);
 });

@@ -72,7 +72,10 @@ export async function serveRegistry(): Promise<ServedRegistry> {
   const core = new FakeCore();
   core.replica.system({ kind: 'raiseLevel', level: 2 });
   const blobs = new RegistryBlobs();
-  const served = await serve(core, { blobs, layerRoutes: httpRoutes({ core, blobs, mirror: NO_MIRROR }) });
+  const served = await serve(core, {
+    blobs,
+    layerRoutes: httpRoutes({ core, blobs, mirror: NO_MIRROR, logger: { debug() {} } }),
+  });
   const registry: ServedRegistry = {
     ...served,
     blobs,

@@ -3,6 +3,8 @@ import { pino } from 'pino';
 import { expect, it } from 'vitest';
 import type { NeededChange } from '../../../../node/blobs/needed/needs.ts';
 import { NeedFeed } from '../../../../node/server/blobs/need-feed.ts';
+import { jobPrincipalId } from '../../../../src/access/auth.ts';
+import type { ContentName } from '../../../../src/content/content-name.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
@@ -71,10 +73,11 @@ it('keeps the plan, the sources and the artifacts of a pipeline until it ends', 
   expect(await needed()).toEqual(['1 inputs', 'a inputs']);
   run(1, 'b');
   expect(await needed()).toEqual(ALL);
-  expect(feed.belongsToRunningPipeline(jobId(1))).toBe(true);
+  const pushed = { space: 'image', project: 'default', name: 'app:1', owner: jobPrincipalId(jobId(1)) } as ContentName;
+  expect(feed.needsImage(pushed)).toBe(true);
   apply('system', notePipeline(replica, 1));
   expect(await needed()).toEqual([]);
-  expect(feed.belongsToRunningPipeline(jobId(1))).toBe(false);
+  expect(feed.needsImage(pushed)).toBe(false);
 });
 
 it('keeps the inputs of its ended jobs and the plans of its children', async () => {

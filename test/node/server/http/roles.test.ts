@@ -15,7 +15,7 @@ const core = new RoleCore();
 const blobs = new FakeBlobs();
 const HASH = blobs.add(Buffer.from('x'));
 blobs.add(Buffer.from('{}'));
-const layerRoutes = httpRoutes({ core, blobs: blobs as never, mirror: NO_MIRROR });
+const layerRoutes = httpRoutes({ core, blobs: blobs as never, mirror: NO_MIRROR, logger: { debug() {} } });
 /** It is for jobs alone, whatever a token may do: see job-identities.test.ts. */
 const FOR_JOBS = 'POST /v1/identity-tokens';
 const routes = [...routesOfApp(), ...layerRoutes].filter((route) => nameOf(route) !== FOR_JOBS);

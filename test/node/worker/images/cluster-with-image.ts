@@ -5,19 +5,20 @@ import { ClusterImages } from '../../../../node/worker/images/cluster-images.ts'
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import { NO_MIRROR } from '../../layers/registry/serve-registry.ts';
 import { decodeDirectory } from '../../../../src/content/cas/directory.ts';
-import { NameTable } from '../../../../src/state/tables/name-table.ts';
+import { ClusterState } from '../../../../src/state/tables/state.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 
 /** The images of a cluster that has one. @param blobs by digest, with its config and layers */
 export function clusterWith(image: string, manifest: Buffer, blobs: Map<string, Buffer>): ClusterImages {
   const [project = '', name = ''] = image.split('/');
   const digest = formatName(digestOf(manifest));
-  const names = new NameTable();
+  const replica = { state: new ClusterState() };
+  const { names } = replica.state;
   names.set(`image ${project} ${name}`, { space: 'image', project, name, digest, parts: [] } as never);
   const stored = new Map([...blobs, [digest, manifest]]);
   const read = (key: string) => blobs.get(key) ?? stored.get(key) ?? Buffer.alloc(0);
   return new ClusterImages({
-    names: imageNamesIn({ state: { names } }),
+    names: imageNamesIn(replica, { recordImage() {} }),
     mirror: NO_MIRROR,
     blobs: {
       async open(wanted) {

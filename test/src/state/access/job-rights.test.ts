@@ -458,6 +458,17 @@ describe('protected refs', () => {
     expect(replica.propose(job, [remove(OLD)])).toEqual([FORBIDDEN]);
   });
 
+  it('have images without a tag that other jobs cannot turn into replaced ones', () => {
+    const { replica, job } = withJob(BRANCH);
+    replica.system({ kind: 'raiseLevel', level: 5 });
+    replica.propose(TEAM, [changeNames(['image', 'a', `app@${OLD}`], { digest: OLD }), push('main', NEW)]);
+    replica.propose(job, [push('branch', OLD), push('branch', NEW)]);
+    replica.propose(TEAM, [untag('main')]);
+    replica.propose(job, [untag('branch')]);
+    const replaced = [...replica.state.names.values()].filter((name) => name.replaced);
+    expect(replaced.map(({ digest }) => digest)).toEqual([NEW]);
+  });
+
   it('leave other jobs their images, until they push these themselves', () => {
     const { replica, job } = withJob(BRANCH);
     replica.propose(run(replica, TEAM, 2, BRANCH), [push('1', OLD), push('2', OLD)]);

@@ -18,7 +18,6 @@ describe('names for content', () => {
   it('are set, replaced and deleted together', () => {
     const replica = atLevel2();
     replica.local(changeNames(['image', 'team', 'app:1'], { digest: 'sha256:1', parts: ['sha256:2'] }));
-    expect(replica.state.names.isPart('sha256:2')).toBe(true);
     replica.local(changeNames(['image', 'other', 'app:1']));
     const [replaced] = replica.local({
       ...changeNames(['image', 'team', 'app:1'], { digest: 'sha256:3' }),
@@ -32,7 +31,6 @@ describe('names for content', () => {
       expect.objectContaining({ project: 'team', digest: 'sha256:3', parts: [], owner: 'local', createdAt: START }),
     ]);
     expect(replica.state.holdings.allContentParts.total).toBe(0);
-    expect(replica.state.names.isPart('sha256:2')).toBe(false);
   });
 
   it('are deleted only while they have the digest that the command names, if it names one', () => {

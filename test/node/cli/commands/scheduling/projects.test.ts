@@ -33,6 +33,8 @@ describe('quorate project', () => {
       'PUT',
       { weight: 2, limits: { queued: 10_000, running: 50, cpu: 64, memory: '256GiB' } },
     ],
+    ['set team-a --image-ttl 30d', 'PUT', { imageTtl: '30d' }],
+    ['set team-a --image-ttl none', 'PUT', { imageTtl: null }],
     ['set team-a --max-queued none', 'PUT', { limits: { queued: null } }],
     [
       'set team-a --max-storage 1TiB --max-logs none --max-requests 20',
@@ -58,6 +60,13 @@ describe('quorate project', () => {
       answerJson(response, path === '/v1/tokens/can-i' ? { allowed: true, ...own } : PROJECT);
     expect((await cli.quorate(['project', 'show'])).code).toBe(0);
     expect(cli.api.requests.at(-1)?.path).toBe(`/v1/projects/${name}`);
+  });
+
+  it('shows where the TTL of images is set', async () => {
+    const imageExpiry = { ttlMs: 30 * 24 * 60 * 60 * 1000, project: 'team-a' };
+    cli.api.handler = (_request, response) => answerJson(response, { ...PROJECT, name: 'team-a/web', imageExpiry });
+    const { stdout } = await cli.quorate(['project', 'show', 'team-a/web']);
+    expect(stdout).toMatch(/images +deleted after 30d without a push or pull \(set for team-a\)/);
   });
 
   it('rejects set without a setting', async () => {

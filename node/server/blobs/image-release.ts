@@ -1,0 +1,71 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { type ContentName, IMAGE_SPACE, nameKey } from '../../../src/content/content-name.ts';
+import type { RepositoryLinks } from '../../../src/content/images/manifest-links.ts';
+import { canonicalName, pathOfImage } from '../../../src/content/images/repository.ts';
+import { findUnusedImage, imageExpiryOf, type UnusedReason } from '../../../src/state/content/unused-images.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import type { Replica } from '../replica/replica.ts';
+
+export interface ImageReleaseDependencies {
+  readonly replica: Pick<Replica, 'state' | 'isLeader' | 'propose'>;
+  /** Whether unfinished work may need a tag or a manifest. */
+  readonly isNeeded: (name: ContentName) => boolean;
+  /** Milliseconds since the epoch. The log's own time decides again whether an image has expired. */
+  readonly now: () => number;
+  readonly logger: Pick<Logger, 'info'>;
+}
+
+/** The manifests that are examined in one turn of the event loop, and so the most that one proposal deletes. */
+const MANIFESTS_PER_SLICE = 200;
+
+/** Deletes the images that are replaced or have expired, unless unfinished work needs them. */
+export class ImageRelease {
+  readonly #dependencies: ImageReleaseDependencies;
+  #isExpiring = false;
+
+  constructor(dependencies: ImageReleaseDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Null if the manifest must stay, has changed since it was read, or can go only together with another one. */
+  deletionOf(manifest: ContentName, reason: UnusedReason): Command | null {
+    const { replica, isNeeded, now } = this.#dependencies;
+    const { project, name, digest } = manifest;
+    if (replica.state.names.in(IMAGE_SPACE, project).get(name) !== manifest) return null;
+    const image = findUnusedImage(replica.state, manifest, reason, now());
+    if (image === null || image.names.some(isNeeded)) return null;
+    return { kind: 'deleteUnusedImage', project, path: pathOfImage(name), digest, reason, usedAt: image.usedAt };
+  }
+
+  /** For the leader. Does nothing while an earlier call is in progress. @throws as `Replica.propose` */
+  async deleteExpired(): Promise<void> {
+    if (this.#isExpiring) return;
+    this.#isExpiring = true;
+    try {
+      const { state } = this.#dependencies.replica;
+      const expiring = state.names.images.repositories().filter(({ project }) => imageExpiryOf(state, project));
+      for (const repository of expiring.toArray()) await this.#deleteExpiredIn(repository);
+    } finally {
+      this.#isExpiring = false;
+    }
+  }
+
+  async #deleteExpiredIn(repository: RepositoryLinks): Promise<void> {
+    const { replica, logger } = this.#dependencies;
+    const all = [...repository.manifests];
+    for (let from = 0; from < all.length && replica.isLeader; from += MANIFESTS_PER_SLICE) {
+      const names = replica.state.names.in(IMAGE_SPACE, repository.project);
+      const manifests = all.slice(from, from + MANIFESTS_PER_SLICE).flatMap((name) => names.get(name) ?? []);
+      const commands = manifests.flatMap((manifest) => this.deletionOf(manifest, 'expired') ?? []);
+      if (commands.length > 0) {
+        await replica.propose(SYSTEM, commands);
+        const { length } = manifests.filter((manifest) => !replica.state.names.has(nameKey(manifest)));
+        if (length > 0)
+          logger.info({ repository: canonicalName(repository), manifests: length }, 'images have expired');
+      }
+      await nextTurn();
+    }
+  }
+}

@@ -1,0 +1,155 @@
+import { pino } from 'pino';
+import { describe, expect, it } from 'vitest';
+import { ImageRelease } from '../../../../node/server/blobs/image-release.ts';
+import { NeedFeed } from '../../../../node/server/blobs/need-feed.ts';
+import type { Principal } from '../../../../src/access/auth.ts';
+import { assert } from '../../../../src/base/errors.ts';
+import { FEATURES } from '../../../../src/base/features.ts';
+import type { ContentName } from '../../../../src/content/content-name.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { cancel, changeNames, createSchedule, setProject, submit, TestReplica } from '../../../src/builders.ts';
+import { listing, manifestsIn, pull, push, signing, untag } from '../../../src/image-builders.ts';
+
+const DAY = 24 * 60 * 60 * 1000;
+const TTL = setProject('team', { imageTtlMs: 10 * DAY });
+const logger = pino({ level: 'silent' });
+
+async function setUp(commands: readonly Command[], level: number = FEATURES.unusedImages) {
+  const applied = TestReplica.founded();
+  applied.system({ kind: 'raiseLevel', level });
+  expect(applied.local(...commands).filter(({ ok }) => !ok)).toEqual([]);
+  const proposals: number[] = [];
+  const replica = {
+    state: applied.state,
+    isLeader: true,
+    barrier: async () => {},
+    async propose(by: Principal, some: readonly Command[]) {
+      proposals.push(some.length);
+      return applied.propose(by, some);
+    },
+  };
+  const feed = new NeedFeed({
+    replica,
+    findJob: async () => null,
+    jobsOfGroup: async () => [],
+    blobs: { need() {} },
+    logger,
+  });
+  await feed.start();
+  const isNeeded = (name: ContentName): boolean => feed.needsImage(name);
+  const release = new ImageRelease({ replica, isNeeded, now: () => applied.at, logger });
+  const change = (...more: readonly Command[]): void => {
+    applied.local(...more);
+    feed.changed(applied.last.events);
+  };
+  const deletionOf = (name: string): Command | null => {
+    const manifest = applied.state.names.in('image', 'team').get(`app@d:${name}`);
+    assert(manifest !== undefined, 'the manifest was pushed');
+    return release.deletionOf(manifest, 'replaced');
+  };
+  const leftAfter = async (days: number): Promise<readonly string[]> => {
+    applied.pass(days * DAY);
+    await release.deleteExpired();
+    return manifestsIn(applied);
+  };
+  return { applied, proposals, change, deletionOf, leftAfter };
+}
+
+describe('a replaced image', () => {
+  const REPLACED = [
+    push('amd'),
+    push('arm'),
+    push('old', ['main'], listing('amd', 'arm')),
+    push('sig', [], signing('old')),
+    push('new', ['main'], listing('amd')),
+  ];
+
+  it('is deleted as a whole, without what others need', async () => {
+    const { applied, deletionOf } = await setUp(REPLACED);
+    expect(['amd', 'arm', 'sig', 'new'].map(deletionOf)).toEqual([null, null, null, null]);
+    applied.system(deletionOf('old') as Command);
+    expect(manifestsIn(applied)).toEqual(['amd', 'new']);
+  });
+
+  it('leaves a manifest behind that was pushed again by its digest', async () => {
+    const { applied, deletionOf } = await setUp([...REPLACED, push('arm')]);
+    applied.system(deletionOf('old') as Command);
+    expect(manifestsIn(applied)).toEqual(['amd', 'arm', 'new']);
+    expect(manifestsIn(applied, 'replaced')).toEqual([]);
+  });
+
+  it.each([
+    ['pulled', 1, pull('old')],
+    ['pulled for one platform', 1, pull('arm')],
+    ['tagged in the same millisecond', 0, push('old', ['previous'], listing('amd', 'arm'))],
+  ])('stays if it was %s after it was chosen', async (_, laterMs, command) => {
+    const { applied, deletionOf } = await setUp(REPLACED);
+    const deletion = deletionOf('old') as Command;
+    applied.at += laterMs;
+    applied.local(command);
+    expect(applied.system(deletion)).toEqual([{ ok: true }]);
+    expect(manifestsIn(applied)).toEqual(['amd', 'arm', 'new', 'old', 'sig']);
+  });
+
+  it.each([{ image: 'team/app@d:old' }, { image: 'debian', services: [{ image: 'team/app@d:arm' }] }])(
+    'stays while a job has %j',
+    async (spec) => {
+      const { change, deletionOf } = await setUp(REPLACED);
+      change(submit(1, { spec }));
+      expect(deletionOf('old')).toBeNull();
+      change(cancel(1));
+      expect(deletionOf('old')).not.toBeNull();
+    },
+  );
+});
+
+describe('images that are not used', () => {
+  it('stay unless their project has a TTL', async () => {
+    const { change, leftAfter } = await setUp([push('1', ['1']), setProject('other', { imageTtlMs: DAY }), TTL]);
+    change(setProject('team', { imageTtlMs: null }));
+    expect(await leftAfter(400)).toEqual(['1']);
+  });
+
+  it('expire with their tags, counted from their last push or pull', async () => {
+    const images = [push('amd'), push('index', ['1'], listing('amd')), push('pulled', ['2']), push('pushed', ['3'])];
+    const { applied, change, leftAfter } = await setUp([...images, TTL, setProject('team', { weight: 2 })]);
+    expect(await leftAfter(10)).toEqual(['amd', 'index', 'pulled', 'pushed']);
+    change(pull('pulled'), push('pushed', ['3']));
+    expect(await leftAfter(1)).toEqual(['pulled', 'pushed']);
+    expect(await leftAfter(10)).toEqual([]);
+    expect(applied.state.names.size).toBe(0);
+  });
+
+  it('have the TTL of the nearest project above that has one', async () => {
+    const imageOf = (project: string) => changeNames(['image', project, 'app@d:x'], { digest: 'd:x' });
+    const longer = setProject('team/prod', { imageTtlMs: 100 * DAY });
+    const { applied, leftAfter } = await setUp([imageOf('team/web'), imageOf('team/prod/db'), TTL, longer]);
+    await leftAfter(11);
+    expect(Array.from(applied.state.names.values(), ({ project }) => project)).toEqual(['team/prod/db']);
+  });
+
+  it('stay while a schedule names their tag', async () => {
+    const nightly = createSchedule('nightly', { spec: { command: ['true'], image: 'team/app:tools' } });
+    const { change, leftAfter } = await setUp([push('1', ['tools']), push('2', ['main']), untag('main'), nightly, TTL]);
+    expect(await leftAfter(11)).toEqual(['1']);
+    change({ kind: 'deleteSchedule', name: 'nightly' });
+    expect(await leftAfter(0)).toEqual([]);
+  });
+
+  it('get the whole TTL after an upgrade, because earlier versions recorded no pulls', async () => {
+    const { applied, change, leftAfter } = await setUp([push('1', ['1'])], FEATURES.unusedImages - 1);
+    expect(applied.local(TTL)).toMatchObject([{ code: 'needsUpgrade' }]);
+    applied.pass(100 * DAY);
+    applied.system({ kind: 'raiseLevel', level: FEATURES.unusedImages });
+    change(TTL);
+    expect(await leftAfter(10)).toEqual(['1']);
+    expect(await leftAfter(1)).toEqual([]);
+  });
+
+  it('are deleted in slices', async () => {
+    const many = Array.from({ length: 450 }, (_, at) => push(`${at}`, [`${at}`]));
+    const { proposals, leftAfter } = await setUp([...many, TTL]);
+    expect(await leftAfter(11)).toEqual([]);
+    expect(proposals).toEqual([200, 200, 50]);
+  });
+});
