@@ -1,6 +1,7 @@
 import { CACHE_SPACE, type ContentName, expiryOfName } from '../../content/content-name.ts';
 import { ManifestLinks } from '../../content/images/manifest-links.ts';
 import { NamedBytes } from '../../projects/stored-bytes.ts';
+import { kindOfName } from '../../space/kinds.ts';
 import { type Due, DueTimes } from './due-times.ts';
 import { Table } from './table.ts';
 
@@ -11,6 +12,8 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   readonly images = new ManifestLinks();
   readonly caches = new CachesByUse(this);
   readonly bytes = new NamedBytes();
+  /** What the names that never give way take of the limits on names. */
+  readonly lasting = { contentNames: 0, allContentParts: 0 };
   readonly #groups = new Map<string, Map<string, ContentName>>();
 
   constructor() {
@@ -36,6 +39,7 @@ export class NameTable extends Table<'contentName', string, ContentName> {
     this.images.add(value);
     this.caches.add(key, value);
     this.bytes.add(value);
+    this.#countLasting(value, 1);
     const group = `${value.space} ${value.project}`;
     const known = this.#groups.get(group);
     if (known === undefined) this.#groups.set(group, new Map([[value.name, value]]));
@@ -59,6 +63,8 @@ export class NameTable extends Table<'contentName', string, ContentName> {
     this.images.clear();
     this.caches.clear();
     this.bytes.clear();
+    this.lasting.contentNames = 0;
+    this.lasting.allContentParts = 0;
     super.clear();
   }
 
@@ -66,6 +72,13 @@ export class NameTable extends Table<'contentName', string, ContentName> {
     this.images.remove(name);
     this.caches.remove(key, name);
     this.bytes.remove(name);
+    this.#countLasting(name, -1);
+  }
+
+  #countLasting(name: ContentName, by: 1 | -1): void {
+    if (kindOfName(name) !== null) return;
+    this.lasting.contentNames += by;
+    this.lasting.allContentParts += by * name.parts.length;
   }
 }
 
