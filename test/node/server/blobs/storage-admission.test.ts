@@ -86,7 +86,8 @@ describe('the inputs of a project', () => {
     expect(await codes(job(1, tree('a3')))).toEqual([true]);
     const used = await inputsOf('team');
     expect(used).toBe(3 * MB + FOLDER);
-    const message = `the project team stores ${used} bytes of 5000000 in inputs, outputs, caches and images, and this needs ${used} more (storage)`;
+    const message =
+      'the project team stores 2.9MiB of 4.8MiB in inputs, outputs, caches and images, and this needs 2.9MiB more (storage)';
     const limit = { name: 'storage', value: 5 * MB };
     expect(await propose(job(2, tree('b3')))).toEqual([{ ok: false, code: 'storageFull', message, limit }]);
     expect(await codes(job(3, tree('b3'), 'other'), submit(4, { spec: { project: 'team' } }))).toEqual([true, true]);
@@ -170,7 +171,7 @@ describe('half of the blob space', () => {
     await propose(TEAM_TOKEN);
     expect(await codes(job(1, tree('a5')), named('file', 'x', 'b4'))).toEqual([true, true]);
     const limit = { name: 'blobSpaceBytes', value: 10 * MB };
-    const message = expect.stringMatching(/^the project team keeps 9000\d+ bytes .* may use 10000000 bytes/);
+    const message = expect.stringMatching(/^the project team keeps 8\.6MiB .* may use 9\.5MiB/);
     expect(await propose(job(2, tree('c2'), 'team/api'))).toMatchObject([{ code: 'storageFull', limit, message }]);
     expect(await codes(named('file', 'y', 'c2'))).toEqual(['storageFull']);
     expect(await codes(job(3, tree('c9'), 'other'))).toEqual([true]);
