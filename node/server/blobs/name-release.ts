@@ -7,6 +7,7 @@ import type { ContentName } from '../../../src/content/content-name.ts';
 import { isInProject } from '../../../src/projects/project-settings.ts';
 import { kindOfName, type NameKind, SPACE_OF_KIND } from '../../../src/space/kinds.ts';
 import type { Command } from '../../../src/state/proposal.ts';
+import { limitOf } from '../../../src/state/tables/limit-of.ts';
 import type { Replica } from '../replica/replica.ts';
 
 export interface NameReleaseDependencies {
@@ -71,12 +72,14 @@ export class NameRelease {
     const { state } = this.#dependencies.replica;
     for (const limit of ['contentNames', 'allContentParts'] as const) {
       const { total } = state.holdings[limit];
-      if (total < LIMITS[limit] * FULL_PART) continue;
+      if (total < limitOf(state, limit) * FULL_PART) continue;
       const amountOf = AMOUNTS[limit];
       const candidates = (await this.#inOrder(state.names.values())).filter((name) => amountOf(name) > 0);
       const shares = new Shares();
       for (const name of candidates) shares.add(name.project, amountOf(name));
-      const surplus = shares.surplus(Math.max(0, shares.total - Math.ceil(total - LIMITS[limit] * TRIMMED_PART)));
+      const surplus = shares.surplus(
+        Math.max(0, shares.total - Math.ceil(total - limitOf(state, limit) * TRIMMED_PART)),
+      );
       await this.#delete(candidates.filter((name) => surplus.take(name.project, amountOf(name))));
     }
   }

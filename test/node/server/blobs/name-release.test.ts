@@ -2,8 +2,8 @@ import { pino } from 'pino';
 import { expect, it } from 'vitest';
 import { NameRelease } from '../../../../node/server/blobs/name-release.ts';
 import type { Principal } from '../../../../src/access/auth.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import { limitOf } from '../../../../src/state/tables/limit-of.ts';
 import { changeNames, TestReplica } from '../../../src/builders.ts';
 
 /** @param names `SPACE PROJECT NAME` of 10 bytes each, the least recently used first */
@@ -57,7 +57,7 @@ it('keeps room for names, at the cost of the project with most that can give way
   const { contentNames } = applied.state.holdings;
   await release.keepRoom();
   expect(left()).toBe('1 2 3 4 5');
-  contentNames.add('images', LIMITS.contentNames * 0.9);
+  contentNames.add('images', limitOf(applied.state, 'contentNames') * 0.9);
   await release.keepRoom();
   expect(left()).toBe('5');
 });

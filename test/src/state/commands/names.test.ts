@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import { findName, needsRenewal } from '../../../../src/content/content-name.ts';
+import { limitOf } from '../../../../src/state/tables/limit-of.ts';
 import { bearer, changeNames, createToken, START, TestReplica } from '../../builders.ts';
 
 const DAY = 24 * 60 * 60_000;
@@ -108,7 +108,7 @@ describe('names for content', () => {
   it('are limited in number, all of a request or none', () => {
     const replica = atLevel2();
     replica.local(changeNames(['s', 'p', 'n0']));
-    replica.state.holdings.contentNames.add('p', LIMITS.contentNames - 2);
+    replica.state.holdings.contentNames.add('p', limitOf(replica.state, 'contentNames') - 2);
     const both = [changeNames(['s', 'p', 'new']), changeNames(['s', 'p', 'newer'])].flatMap(({ set }) => set);
     const refused = [expect.objectContaining({ ok: false, code: 'tooManyRequests' })];
     expect(replica.local({ ...changeNames(['s', 'p', 'n']), set: both })).toEqual(refused);
