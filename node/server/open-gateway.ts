@@ -1,6 +1,7 @@
 import { endpoint } from '../../src/api/endpoints/endpoint.ts';
 import { liveJobsOn } from '../../src/state/tables/queries.ts';
 import { MESSAGE_BYTES_MAX, SESSION_PATH, SESSION_PROTOCOL } from '../worker/protocol/connection.ts';
+import { parsePlaces, PLACES_HEADER } from '../worker/protocol/places.ts';
 import type { Foundation } from './foundation.ts';
 import { handle, readBearerToken, type Route, type RouteProtocol } from './http/requests/route.ts';
 import { acceptWebSocket, endRequest } from './http/requests/web-socket.ts';
@@ -15,6 +16,7 @@ import { Gateway } from './workers/gateway.ts';
 import { NotAdmitted } from './workers/session-admission.ts';
 import { WorkerFiles } from './workers/worker-files.ts';
 import { WorkerLogs } from './workers/worker-logs.ts';
+import { WorkerPlaces } from './workers/worker-places.ts';
 
 /** Makes this member ready for workers. The routes serve their sessions, files and images. */
 export function openGateway(
@@ -22,7 +24,7 @@ export function openGateway(
   services: Services,
   shutdown: AsyncDisposableStack,
 ): { readonly gateway: Gateway; readonly routes: readonly Route[] } {
-  const { self, replica, config, registry, logger, reactions } = foundation;
+  const { self, replica, config, registry, logger, warnings, reactions } = foundation;
   const { core, jobTokens, sealer, renewals, tracer, logs, workerAttempts } = services;
   const member = { self, replica, registry, logger, now: Date.now };
   const macs = new FileMacs(issuingKeys(foundation, replica));
@@ -34,6 +36,13 @@ export function openGateway(
       renewals,
       quorum: core.quorum,
       credentials: core.workerCredentials,
+      places: new WorkerPlaces({
+        replica,
+        credentials: core.workerCredentials,
+        sessions: workerAttempts,
+        warnings,
+        now: () => performance.now(),
+      }),
       logs: new WorkerLogs({ ...member, logs: logs.pushed }),
       ends: logs.pushedEnds,
       checkOutputs: (job, { rootDigest: root, bytes }, seal) => macs.isSealed(job, 'outputs', { root, bytes, seal }),
@@ -90,8 +99,10 @@ const protocol: RouteProtocol = {
 
 function sessionRoute(gateway: Pick<Gateway, 'accept'>): Route {
   const route = handle(openSession, async ({ raw, headers }) => {
-    await gateway.accept(readBearerToken(headers.authorization), () =>
-      acceptWebSocket(raw, { protocol: SESSION_PROTOCOL, messageBytesMax: MESSAGE_BYTES_MAX.member }),
+    await gateway.accept(
+      readBearerToken(headers.authorization),
+      () => acceptWebSocket(raw, { protocol: SESSION_PROTOCOL, messageBytesMax: MESSAGE_BYTES_MAX.member }),
+      parsePlaces(raw.headers[PLACES_HEADER]),
     );
     endRequest(raw);
     return { kind: 'webSocket' };

@@ -3,7 +3,7 @@
  */
 export { submit } from './submit.ts';
 export { addWaiter, removeWaiter } from './shared-jobs.ts';
-export { admitMachine, admitWorker, registerWorker } from './workers.ts';
+export { admitMachine, admitWorker, moveWorker, registerWorker } from './workers.ts';
 export { cancel, retry } from './cancel-and-retry.ts';
 export { assign, ended, handBack, started } from './attempts.ts';
 export { endDeadlock, lendPermit, preempt } from './blocked-jobs.ts';

@@ -52,6 +52,8 @@ export interface WorkerCredentialRecord {
   readonly machine?: string;
   /** By which its machine may be recognised later. */
   readonly addresses?: readonly string[];
+  /** The data folder and boot from which alone it may be used. Absent: the worker has not moved. */
+  readonly place?: string;
   /** When it is removed unless the worker has connected. Null: it has a runner. */
   readonly expiresAt: Timestamp | null;
 }
