@@ -51,8 +51,8 @@ const COUNTS: Readonly<Record<CountedLimit, (state: ClusterState) => number>> = 
   schedules: ({ holdings }) => holdings.schedules.total,
   secrets: ({ holdings }) => holdings.secrets.total,
   // The other names give way before they fill these two.
-  contentNames: ({ names }) => names.lasting?.contentNames ?? 0,
-  allContentParts: ({ names }) => names.lasting?.allContentParts ?? 0,
+  contentNames: ({ names }) => names.lasting.contentNames,
+  allContentParts: ({ names }) => names.lasting.allContentParts,
   runningPipelines: ({ holdings }) => holdings.runningPipelines.total,
   allPipelineSettingsLength: ({ holdings }) => holdings.allPipelineSettingsLength.total,
   // The limit applies to both kinds separately.
