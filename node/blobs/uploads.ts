@@ -95,10 +95,11 @@ export class Uploads {
     return upload.size;
   }
 
+  /** @param options by default, the blob is charged to the project that began the upload */
   async finish(
     id: string,
     name: BlobName,
-    options: Omit<PutOptions, 'size'> = { keepUntil: null },
+    options: Omit<PutOptions, 'size'> = { keepUntil: null, project: this.#open.get(id)?.project },
   ): Promise<PutResult> {
     const store = () =>
       this.#use(id, async (upload) => {

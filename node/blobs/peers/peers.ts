@@ -276,7 +276,10 @@ async function* rest(
 
 type Keeping = Pick<PutOptions, 'keepUntil' | 'project'>;
 
-/** The copy of an upload has no project: it takes its space only for a moment, whatever its client does. */
+/**
+ * A copy is charged to the project of its original. It gets a time in the past if it has none, because it would otherwise
+ * count among the unfinished uploads of that project, although it reserves its space only for a moment.
+ */
 function keepingOf({ keepUntil, project }: Keeping): { readonly keepUntil: number | null; readonly project?: string } {
-  return keepUntil === null || project === undefined ? { keepUntil } : { keepUntil, project };
+  return project === undefined ? { keepUntil } : { keepUntil: keepUntil ?? 0, project };
 }

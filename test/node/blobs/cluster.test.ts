@@ -298,6 +298,24 @@ describe('a blob that is put', () => {
     expect(await cluster.holders(nameOf(sample(2, MIB / 2)))).not.toHaveLength(2);
     for (const bytes of kept) expect(await cluster.holders(nameOf(bytes))).toHaveLength(2);
   });
+
+  test('is charged to the project of its upload at every holder', async () => {
+    const cluster = await BlobCluster.start(2);
+    const { blobs } = cluster.nodes[0]!;
+    const whole = sample(0, 100_000);
+    const inParts = sample(1, MIB);
+    await blobs.put(nameOf(whole), chunksOf(whole), { project: 'a' });
+    const id = await blobs.uploads.begin('b');
+    await blobs.uploads.append(id, 0, chunksOf(inParts));
+    await blobs.uploads.finish(id, nameOf(inParts));
+    for (const node of cluster.nodes) {
+      node.blobs.need({ kind: 'all', needed: [] });
+      expect((await node.blobs.usage())?.parts.toSorted((a, b) => a.bytes - b.bytes)).toEqual([
+        { project: 'a', kind: 'buildCache', bytes: whole.length },
+        { project: 'b', kind: 'buildCache', bytes: inParts.length },
+      ]);
+    }
+  });
 });
 
 describe('when a holder is lost', () => {
