@@ -203,8 +203,8 @@ export class Peers {
   }
 
   /** Asks a member to fetch content from another registry. Resolves once it is durable there. */
-  async mirror(at: NodeId, { repository, kind, name }: MirroredContent): Promise<void> {
-    const request = BULK.encode({ kind: 'mirror', repository, content: kind, name: formatName(name) });
+  async mirror(at: NodeId, { repository, kind, name }: MirroredContent, project: string): Promise<void> {
+    const request = BULK.encode({ kind: 'mirror', repository, content: kind, name: formatName(name), project });
     if ((await this.#last(at, request, COPY_PROGRESS.decode)).state !== 'durable') throw truncatedError();
   }
 
