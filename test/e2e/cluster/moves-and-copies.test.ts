@@ -44,7 +44,7 @@ async function runJob(host: string): Promise<void> {
 }
 
 async function warnings(code: string): Promise<string> {
-  const { nodeWarnings = [] } = await api().cluster();
+  const { nodeWarnings = [] } = await (await cluster().client(cluster().node(0))).call('GET /v1/cluster', {});
   return nodeWarnings.flatMap((warning) => (warning.code === code ? [warning.detail] : [])).join('\n');
 }
 
