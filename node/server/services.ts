@@ -247,7 +247,7 @@ function watchLimits(
   const finalJobs = (): number | null => duties.finalJobs();
   const limits = new LimitWatch({ replica, blobs, heap: heapFill, finalJobs, warnings, logger, clock });
   registerLimitMetrics(registry, () => limits.uses);
-  return { limits, storageUse: new StorageService({ self, replica, network, blobs, limits, clock }) };
+  return { limits, storageUse: new StorageService({ self, replica, network, limits }) };
 }
 
 function createCredentials(context: Context) {

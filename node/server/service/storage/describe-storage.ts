@@ -12,11 +12,9 @@ import { isFillingLimit } from '../../../../src/base/limit-guide.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { NO_PROJECT } from '../../../../src/base/shares.ts';
 import { isInProject } from '../../../../src/projects/project-settings.ts';
-import type { UsageKind } from '../../../../src/space/kinds.ts';
 import { byUrgency, type LimitUse } from '../../../../src/state/admission/limit-uses.ts';
 import type { StorageReport } from '../../p2p/storage-report.ts';
-
-const KEPT_KINDS: readonly string[] = ['work', 'lasting'] satisfies UsageKind[];
+import { keptBytesOf } from './kept-bytes.ts';
 
 type Part = NonNullable<StorageReport['usage']>['parts'][number];
 
@@ -111,8 +109,4 @@ function toProjectView(project: string, parts: readonly Part[]): StorageProjectV
 
 function bytesOf(parts: readonly Part[]): number {
   return parts.reduce((sum, { bytes }) => sum + bytes, 0);
-}
-
-function keptBytesOf(parts: readonly Part[]): number {
-  return bytesOf(parts.filter(({ kind }) => KEPT_KINDS.includes(kind)));
 }

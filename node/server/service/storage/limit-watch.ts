@@ -1,27 +1,32 @@
 import type { Logger } from 'pino';
+import type { SpaceUsage } from '../../../../src/space/kinds.ts';
 import {
   type Fill,
   type KeptContent,
   type LimitUse,
   limitUses,
   needsWarning,
+  usedPart,
 } from '../../../../src/state/admission/limit-uses.ts';
 import { CostlyResult } from '../../../platform/costly-result.ts';
 import { every, type Repeating } from '../../../platform/every.ts';
 import type { NodeWarnings } from '../../../platform/node-warnings.ts';
 import type { BlobClient } from '../../blobs/blob-client.ts';
 import type { Replica } from '../../replica/replica.ts';
+import { keptBytesOf } from './kept-bytes.ts';
 import { limitWarnings } from './limit-warnings.ts';
 
 const REVIEW_MS = 30_000;
 /** Between exact measurements, the sizes may include content that is no longer needed. */
 const EXACT_EVERY_MS = 5 * 60_000;
+/** A member may hold more than its even part of the kept content. From this estimate on, its blobs are counted too. */
+const COUNT_FROM_PART = 0.4;
 /** The lowest of this many uses of the heap stands for its live part. */
 const HEAP_SAMPLES = 4;
 
 export interface LimitWatchDependencies {
   readonly replica: Pick<Replica, 'state' | 'isLeader'>;
-  readonly blobs: Pick<BlobClient, 'measureAll'>;
+  readonly blobs: Pick<BlobClient, 'measureAll' | 'usage'>;
   readonly heap: () => Fill;
   /** Null: this node has not counted them. Only the leader does. */
   readonly finalJobs: () => number | null;
@@ -35,8 +40,11 @@ export interface LimitWatchDependencies {
 export class LimitWatch {
   readonly #dependencies: LimitWatchDependencies;
   readonly #exactMeasurement: CostlyResult<void>;
+  readonly #count: CostlyResult<SpaceUsage | null>;
   #heaps: readonly Fill[] = [];
   #content: KeptContent | null = null;
+  /** The kept bytes that the last count has found in this store, while they matter. */
+  #countedBytes = 0;
   #exactAt = Number.NEGATIVE_INFINITY;
   #uses: readonly LimitUse[] = [];
   #isMeasuring = false;
@@ -45,6 +53,7 @@ export class LimitWatch {
   constructor(dependencies: LimitWatchDependencies) {
     this.#dependencies = dependencies;
     this.#exactMeasurement = new CostlyResult(() => this.#measureExactly(), dependencies.clock);
+    this.#count = new CostlyResult(() => this.#countBlobs(), dependencies.clock);
   }
 
   /** As of the last review or measurement. */
@@ -75,6 +84,12 @@ export class LimitWatch {
     } finally {
       this.#isMeasuring = false;
     }
+    await this.#countIfFilling();
+  }
+
+  /** As `BlobClient.usage`, but callers share the count, and it corrects the use of the store. */
+  usage(): Promise<SpaceUsage | null> {
+    return this.#count.get();
   }
 
   /** For a client that wants the present values. @throws Fault as `measureAll` */
@@ -102,14 +117,34 @@ export class LimitWatch {
     this.#evaluate();
   }
 
+  async #countIfFilling(): Promise<void> {
+    if (this.#content === null || usedPart(this.#content.store) < COUNT_FROM_PART) {
+      this.#countedBytes = 0;
+      return;
+    }
+    await this.usage().catch((err: unknown) => this.#dependencies.logger.debug({ err }, 'the blobs were not counted'));
+  }
+
+  async #countBlobs(): Promise<SpaceUsage | null> {
+    const usage = await this.#dependencies.blobs.usage();
+    this.#countedBytes = keptBytesOf(usage?.parts ?? []);
+    this.#evaluate();
+    return usage;
+  }
+
   #evaluate(): void {
     const { replica, finalJobs, warnings } = this.#dependencies;
     const [heap = null] = this.#heaps.toSorted((a, b) => a.used - b.used);
-    this.#uses = limitUses(replica.state, { content: this.#content, heap, finalJobs: finalJobs() });
+    const content = this.#content && withStoreOfAtLeast(this.#content, this.#countedBytes);
+    this.#uses = limitUses(replica.state, { content, heap, finalJobs: finalJobs() });
     for (const { code, limit, detail } of limitWarnings(this.#uses, replica.isLeader ? 'leader' : 'follower')) {
       warnings.set(code, detail, limit);
     }
   }
+}
+
+function withStoreOfAtLeast(content: KeptContent, bytes: number): KeptContent {
+  return { ...content, store: { ...content.store, used: Math.max(content.store.used, bytes) } };
 }
 
 function keyOf({ limit, project }: LimitUse): string {

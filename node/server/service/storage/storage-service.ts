@@ -7,8 +7,6 @@ import type { NodeId } from '../../../../src/base/ids.ts';
 import { LIMIT_GUIDE } from '../../../../src/base/limit-guide.ts';
 import type { SpaceUsage } from '../../../../src/space/kinds.ts';
 import { needsWarning } from '../../../../src/state/admission/limit-uses.ts';
-import { CostlyResult } from '../../../platform/costly-result.ts';
-import type { BlobClient } from '../../blobs/blob-client.ts';
 import { dispatch } from '../../p2p/dispatch-messages.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
 import { REPORTED_PARTS_MAX, type StorageReport } from '../../p2p/storage-report.ts';
@@ -24,10 +22,7 @@ export interface StorageServiceDependencies {
   readonly self: NodeId;
   readonly replica: Pick<Replica, 'barrier'> & { readonly consensus: Pick<Replica['consensus'], 'configuration'> };
   readonly network: Pick<PeerNetwork, 'request' | 'connected'>;
-  readonly blobs: Pick<BlobClient, 'usage'>;
-  readonly limits: Pick<LimitWatch, 'uses' | 'refresh'>;
-  /** A monotonic clock in milliseconds. */
-  readonly clock: () => number;
+  readonly limits: Pick<LimitWatch, 'uses' | 'refresh' | 'usage'>;
 }
 
 export interface StorageQuery {
@@ -38,11 +33,9 @@ export interface StorageQuery {
 /** Tells clients what uses the space of the members, and how full the limits are. */
 export class StorageService {
   readonly #dependencies: StorageServiceDependencies;
-  readonly #usage: CostlyResult<SpaceUsage | null>;
 
   constructor(dependencies: StorageServiceDependencies) {
     this.#dependencies = dependencies;
-    this.#usage = new CostlyResult(() => this.#count(), dependencies.clock);
   }
 
   /** @throws Rejection `forbidden`; as `barrier` */
@@ -66,20 +59,12 @@ export class StorageService {
   /** What only this member knows. @throws Fault `diskFailed` */
   async reportHere(): Promise<StorageReport> {
     const { limits } = this.#dependencies;
-    const [usage] = await Promise.all([
-      withTimeout(this.#usage.get(), COUNT_MS),
-      withTimeout(limits.refresh(), COUNT_MS),
-    ]);
+    const [usage] = await Promise.all([withTimeout(limits.usage(), COUNT_MS), withTimeout(limits.refresh(), COUNT_MS)]);
     const own = limits.uses.filter(({ limit }) => LIMIT_GUIDE[limit].of === 'member' || limit === 'finalJobs');
     return {
-      usage: usage === TIMED_OUT ? null : usage,
+      usage: usage === TIMED_OUT || usage === null ? null : withLargestParts(usage),
       limits: own.map(({ limit, used, max }) => ({ limit, used, max })),
     };
-  }
-
-  async #count(): Promise<SpaceUsage | null> {
-    const usage = await this.#dependencies.blobs.usage();
-    return usage && { ...usage, parts: usage.parts.toSorted((a, b) => b.bytes - a.bytes).slice(0, REPORTED_PARTS_MAX) };
   }
 
   async #ask(id: NodeId): Promise<MemberAnswer> {
@@ -93,4 +78,8 @@ export class StorageService {
       return { id, report: error.code === 'invalidRequest' ? 'tooOld' : 'noAnswer' };
     }
   }
+}
+
+function withLargestParts(usage: SpaceUsage): SpaceUsage {
+  return { ...usage, parts: usage.parts.toSorted((a, b) => b.bytes - a.bytes).slice(0, REPORTED_PARTS_MAX) };
 }

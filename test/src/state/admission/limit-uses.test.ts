@@ -74,7 +74,7 @@ describe('a limit that all projects share', () => {
     expect(useOf(replica, 'contentNames')?.used).toBe(1);
     replica.reload();
     expect(useOf(replica, 'allContentParts')?.used).toBe(2);
-    const deleted = [{ space: 'files', project: 'team', name: 'release', digest: null }];
+    const deleted = [{ space: 'files', project: 'team', name: 'release' }];
     replica.local({ kind: 'changeNames', set: [], deleted, owner: null });
     expect(useOf(replica, 'contentNames')?.used).toBe(0);
   });

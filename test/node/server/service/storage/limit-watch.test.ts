@@ -27,6 +27,7 @@ function setUp() {
     rough: Promise.resolve(content({})),
     exact: content({}),
     exactMeasurements: 0,
+    keptHere: 0,
   };
   const watch = new LimitWatch({
     replica,
@@ -35,6 +36,13 @@ function setUp() {
         if (precision === 'share') return await node.rough;
         node.exactMeasurements += 1;
         return node.exact;
+      },
+      async usage() {
+        const parts = [
+          { project: 'team', kind: 'lasting', bytes: node.keptHere },
+          { project: 'team', kind: 'buildCache', bytes: 1000 - node.keptHere },
+        ] as const;
+        return { capacityBytes: 1000, bytes: 1000, countedAt: 0, parts };
       },
     },
     heap: () => ({ used: node.heap, max: 100 }),
@@ -93,6 +101,17 @@ it('measures exactly only before a new warning, and every few minutes', async ()
   node.now += 5 * 60_000;
   await watch.review();
   expect(node.exactMeasurements).toBe(4);
+});
+
+it('counts a store that is filling, because it may hold more than its even part', async () => {
+  const { watch, warnings, node } = setUp();
+  node.exact = content({}, 500);
+  node.rough = Promise.resolve(node.exact);
+  await watch.review();
+  expect(warnings.list(), 'a store that is full of build cache').toEqual([]);
+  node.keptHere = 850;
+  await watch.review();
+  expect(warnings.list()).toMatchObject([{ detail: expect.stringContaining('(store)') }]);
 });
 
 it('warns of other limits while a measurement does not end', async () => {

@@ -53,9 +53,7 @@ function serviceWith(others: Record<string, StorageReport | Error | null>, usage
         return DISPATCH.encodeAnswer('getStorage', answer as StorageReport);
       },
     },
-    blobs: { usage: () => usage },
-    limits: { uses: USES, refresh: async () => {} },
-    clock: () => 0,
+    limits: { uses: USES, refresh: async () => {}, usage: () => usage },
   });
 }
 
