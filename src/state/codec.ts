@@ -1,4 +1,5 @@
 import { Packr } from 'msgpackr';
+import { crc32c } from '../base/crc32c.ts';
 import type { Timestamp } from '../base/time.ts';
 import { Fault, Rejection } from '../base/errors.ts';
 import type { Job } from '../jobs/job.ts';
@@ -13,7 +14,7 @@ import type { StateTable, StateTables } from './tables/tables.ts';
  *
  *     proposal   version u8 · MessagePack
  *     entry      version u8 · at f64 · count u32 · for each proposal: length u32 · its bytes     (big-endian)
- *     record     version u8 · MessagePack
+ *     record     version u8 · MessagePack · in version 3, the CRC-32C of both u32
  *
  * An entry only frames its proposals: a leader packs what other nodes encoded and does not decode it.
  */
@@ -25,6 +26,9 @@ const ENTRY_VERSION = 1;
  */
 const RECORD_VERSION = 2;
 const READABLE_RECORD_VERSIONS: readonly number[] = [1, RECORD_VERSION];
+/** A record whose version is damaged and reads as 1 or 2 is refused too, for the bytes after its MessagePack. */
+const CHECKED_RECORD_VERSION = 3;
+const CHECKSUM_BYTES = 4;
 
 /** How a proposal begins: its version, and a MessagePack map of four fields, whose first one is the principal. */
 export const PROPOSAL_START = [PROPOSAL_VERSION, 0xde, 0, 4] as const;
@@ -97,10 +101,22 @@ export function decodeEntry(bytes: Uint8Array): DecodedEntry {
   return { at: view.getFloat64(AT_OFFSET), proposals, malformed: count - proposals.length };
 }
 
+/** `checked` needs the feature `valueChecksums`. */
+export type RecordFormat = 'plain' | 'checked';
+
 /** The value of one record of the state, as the storage keeps it. */
-export function encodeRecord<Table extends StateTable>(table: Table, value: StateTables[Table]): Uint8Array {
+export function encodeRecord<Table extends StateTable>(
+  table: Table,
+  value: StateTables[Table],
+  format: RecordFormat = 'plain',
+): Uint8Array {
   const stored = toStoredRecord(table, value);
-  return encode(RECORD_VERSION, table === 'job' ? withoutPlan(stored as Job) : stored);
+  const content = table === 'job' ? withoutPlan(stored as Job) : stored;
+  if (format === 'plain') return encode(RECORD_VERSION, content);
+  const bytes = encode(CHECKED_RECORD_VERSION, content, CHECKSUM_BYTES);
+  const checked = bytes.subarray(0, -CHECKSUM_BYTES);
+  new DataView(bytes.buffer).setUint32(checked.length, crc32c(checked));
+  return bytes;
 }
 
 /** @throws Rejection `wrongVersion`; Fault `corrupt` */
@@ -121,8 +137,16 @@ export function decodeContent<Table extends StateTable>(table: Table, bytes: Uin
 
 function decodeStored(table: StateTable, bytes: Uint8Array): unknown {
   const [version = RECORD_VERSION] = bytes;
-  const readable = READABLE_RECORD_VERSIONS.includes(version) ? version : RECORD_VERSION;
-  return decode(readable, `a record of the table ${table}`, bytes);
+  const what = `a record of the table ${table}`;
+  if (version === CHECKED_RECORD_VERSION) return decode(version, what, withoutChecksum(what, bytes));
+  return decode(READABLE_RECORD_VERSIONS.includes(version) ? version : CHECKED_RECORD_VERSION, what, bytes);
+}
+
+function withoutChecksum(what: string, bytes: Uint8Array): Uint8Array {
+  const checked = bytes.subarray(0, -CHECKSUM_BYTES);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  if (checked.length > 0 && view.getUint32(checked.length) === crc32c(checked)) return checked;
+  throw new Fault('corrupt', `${what} has a wrong checksum`);
 }
 
 function withPlan(job: Job): Job {
@@ -147,9 +171,9 @@ function tryDecodeProposal(bytes: Uint8Array): Proposal | null {
   }
 }
 
-function encode(version: number, value: unknown): Uint8Array {
+function encode(version: number, value: unknown, spareBytes = 0): Uint8Array {
   const packed = packr.pack(value);
-  const bytes = new Uint8Array(packed.length + 1);
+  const bytes = new Uint8Array(1 + packed.length + spareBytes);
   bytes[0] = version;
   bytes.set(packed, 1);
   return bytes;

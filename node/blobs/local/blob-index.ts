@@ -1,16 +1,17 @@
 import { randomBytes } from 'node:crypto';
-import { rm } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Batcher } from '../../../src/async/batcher.ts';
-import { Fault } from '../../../src/base/errors.ts';
+import type { Fault } from '../../../src/base/errors.ts';
 import type { BlobName, DigestFunction } from '../../../src/content/cas/digest.ts';
-import { type Database, openDatabase, repairDatabase } from '../../platform/fs/database.ts';
+import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { buildCacheAccount } from './accounts.ts';
 import {
   blobKey,
   type BlobRow,
   bytesKey,
+  decodeTotals,
+  encodeTotals,
   hashPrefixKey,
   keyAfterPrefix,
   LETTERS,
@@ -19,10 +20,12 @@ import {
   readRow,
   readUseKey,
   rowBytes,
+  type Totals,
   useKey,
   usesAt,
 } from './index-format.ts';
-import { type Operation, PACK_RECORDS, type PackChange, type PackRecord, PackRecords } from './pack-records.ts';
+import { INDEX_OPTIONS, openIndexDatabase } from './open-index-database.ts';
+import { type Operation, type PackChange, type PackRecord, PackRecords } from './pack-records.ts';
 
 export interface IndexedBlob extends BlobRow {
   readonly name: BlobName;
@@ -53,11 +56,6 @@ export interface UsePage {
   readonly last: BlobUse | null;
 }
 
-interface Totals {
-  readonly blobs: number;
-  readonly bytes: number;
-}
-
 /** A new or changed row. `bytes` are those of a new inline blob. */
 export interface RowChange {
   readonly name: BlobName;
@@ -83,13 +81,6 @@ interface Change {
   readonly packs: readonly PackChange[];
 }
 
-const OPTIONS = {
-  keys: 'view',
-  compression: 'none',
-  // Every compaction writes inline blobs again; a large buffer makes compactions rarer.
-  writeBufferBytes: 16 * 1024 * 1024,
-  cacheBytes: 16 * 1024 * 1024,
-} as const;
 const NOTHING = new Uint8Array(0);
 const NO_BLOBS: Totals = { blobs: 0, bytes: 0 };
 /** Up to this many rows are read synchronously, which takes some microseconds each; more are read on other threads. */
@@ -103,6 +94,8 @@ const SYNC_READS_MAX = 64;
 export class BlobIndex {
   /** A new id when the index was recreated, which signals to other members that blobs stored here may be gone. */
   readonly storeId: string;
+  /** What was wrong with the index, if it was rebuilt when it was opened. */
+  readonly damage: Fault | null;
   readonly #location: string;
   readonly #now: () => number;
   #database: Database<Uint8Array>;
@@ -115,31 +108,25 @@ export class BlobIndex {
   #reopening: Promise<void> | null = null;
 
   /**
-   * An unreadable index is repaired as far as possible, or replaced by an empty one.
+   * A damaged index is rebuilt.
    * @param now milliseconds since the epoch
    * @throws Fault `diskFull`, `diskFailed`
    */
   static async open(location: string, now: () => number = Date.now): Promise<BlobIndex> {
-    const opened = await openDatabase<Uint8Array>(location, OPTIONS).catch((error: unknown) => {
-      if (error instanceof Fault && error.code !== 'diskFull') return null;
-      throw error;
-    });
-    if (opened !== null) return await BlobIndex.#read(location, opened, now);
-    return await BlobIndex.#read(location, (await openRepaired(location)) ?? (await openEmpty(location)), now);
-  }
-
-  static async #read(location: string, database: Database<Uint8Array>, now: () => number): Promise<BlobIndex> {
+    const { database, damage } = await openIndexDatabase(location, now);
     const stored = await database.get(noteKey('store'));
     const storeId = stored === undefined ? randomBytes(9).toString('base64url') : Buffer.from(stored).toString();
     if (stored === undefined) await database.put(noteKey('store'), Buffer.from(storeId));
     const totals = decodeTotals(await database.get(noteKey('totals')));
-    return new BlobIndex({ location, now, database, storeId, totals, packs: await PackRecords.read(database) });
+    const packs = await PackRecords.read(database);
+    return new BlobIndex({ location, now, database, damage, storeId, totals, packs });
   }
 
   private constructor(opened: {
     readonly location: string;
     readonly now: () => number;
     readonly database: Database<Uint8Array>;
+    readonly damage: Fault | null;
     readonly storeId: string;
     readonly totals: Totals;
     readonly packs: PackRecords;
@@ -147,6 +134,7 @@ export class BlobIndex {
     this.#location = opened.location;
     this.#now = opened.now;
     this.#database = opened.database;
+    this.damage = opened.damage;
     this.storeId = opened.storeId;
     this.#totals = opened.totals;
     this.#packs = opened.packs;
@@ -381,47 +369,12 @@ export class BlobIndex {
 
   async #closeAndOpen(): Promise<void> {
     await this.#database.close();
-    this.#database = await openDatabase<Uint8Array>(this.#location, OPTIONS);
+    this.#database = await openDatabase<Uint8Array>(this.#location, INDEX_OPTIONS);
     // The failed write may have reached the disk.
     this.#totals = decodeTotals(await this.#database.get(noteKey('totals')));
     this.#packs = await PackRecords.read(this.#database);
     this.#broken = false;
   }
-}
-
-/** Whatever can be recovered, under a new store id. Null when nothing can be. */
-async function openRepaired(location: string): Promise<Database<Uint8Array> | null> {
-  let database: Database<Uint8Array> | null = null;
-  try {
-    await repairDatabase(location);
-    database = await openDatabase<Uint8Array>(location, OPTIONS);
-    // The packs are counted again as well, by the folder check.
-    await database.clear(PACK_RECORDS);
-    await database.batch([
-      { type: 'del', key: noteKey('store') },
-      { type: 'put', key: noteKey('totals'), value: encodeTotals(await countBlobs(database)) },
-    ]);
-    return database;
-  } catch (error) {
-    await database?.close();
-    if (error instanceof Fault && error.code === 'diskFull') throw error;
-    return null;
-  }
-}
-
-async function openEmpty(location: string): Promise<Database<Uint8Array>> {
-  await rm(location, { recursive: true, force: true });
-  return await openDatabase<Uint8Array>(location, OPTIONS);
-}
-
-async function countBlobs(database: Database<Uint8Array>): Promise<Totals> {
-  const totals = { blobs: 0, bytes: 0 };
-  const rows = { gte: Buffer.of(LETTERS.blob), lt: Buffer.of(LETTERS.blob + 1) };
-  for await (const value of database.values(rows)) {
-    totals.blobs += 1;
-    totals.bytes += readRow(value).size;
-  }
-  return totals;
 }
 
 function isNewUse({ row, before }: RowChange): boolean {
@@ -438,13 +391,4 @@ function putUse(name: BlobName, { lastUse }: BlobRow, account: string | undefine
 
 function decodeAccount(value: Uint8Array | undefined): string | null {
   return value === undefined || value.length === 0 ? null : Buffer.from(value).toString();
-}
-
-function encodeTotals({ blobs, bytes }: Totals): Uint8Array {
-  return Buffer.from(`${blobs} ${bytes}`);
-}
-
-function decodeTotals(value: Uint8Array | undefined): Totals {
-  const [blobs = 0, bytes = 0] = value === undefined ? [] : Buffer.from(value).toString().split(' ').map(Number);
-  return { blobs, bytes };
 }

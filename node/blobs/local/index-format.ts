@@ -162,3 +162,18 @@ export function readRow(value: Uint8Array): BlobRow {
   };
   return { size, lastUse, inline: false, packed };
 }
+
+/** The note `totals`. */
+export interface Totals {
+  readonly blobs: number;
+  readonly bytes: number;
+}
+
+export function encodeTotals({ blobs, bytes }: Totals): Uint8Array {
+  return Buffer.from(`${blobs} ${bytes}`);
+}
+
+export function decodeTotals(value: Uint8Array | undefined): Totals {
+  const [blobs = 0, bytes = 0] = value === undefined ? [] : Buffer.from(value).toString().split(' ').map(Number);
+  return { blobs, bytes };
+}

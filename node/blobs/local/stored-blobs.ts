@@ -260,10 +260,11 @@ export class StoredBlobs {
     return this.#packs.read(packed.pack, [{ at: packed.at + size - 1, size: 1 }])[0]?.length === 1 ? size : null;
   }
 
-  /** False when the file was removed by hand or has just been evicted. */
+  /** False when the file was removed by hand, has just been evicted, or is truncated. */
   async isInPlace(name: BlobName, row: BlobRow): Promise<boolean> {
-    if (!hasFile(row) || (await this.#files.size(name)) !== null) return true;
-    await this.forgetIfGone(name);
+    const size = hasFile(row) ? await this.#files.size(name) : row.size;
+    if (size === row.size) return true;
+    await (size === null ? this.forgetIfGone(name) : this.setAside(name));
     return false;
   }
 

@@ -1,5 +1,9 @@
+import { rm } from 'node:fs/promises';
+import { crc32 } from 'node:zlib';
 import { Fault } from '../../../src/base/errors.ts';
 import { type Database, openDatabase } from '../../platform/fs/database.ts';
+import { ALL_TABLES, checkBeforeOpening, isCorrupt } from '../../platform/leveldb/check-database.ts';
+import { DatabaseWatch } from '../../platform/leveldb/database-watch.ts';
 
 export interface ResultTableOptions {
   /** Maximum number of results; the least recently used ones are dropped first. */
@@ -10,7 +14,9 @@ export interface ResultTableOptions {
   readonly touchEveryMs: number;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
-  /** Called when results that were accepted could not be written. They are lost. */
+  /** Whether the cluster has the feature `valueChecksums`. Default: it has not. */
+  readonly hasChecksums?: () => boolean;
+  /** Called when results are lost, because they could not be written or are damaged. */
   readonly onLost: (error: unknown) => void;
 }
 
@@ -32,8 +38,10 @@ const OPTIONS = {
   writeBufferBytes: 4 * 1024 * 1024,
   cacheBytes: 8 * 1024 * 1024,
 } as const;
-const VERSION = 1;
+const VERSIONS = { plain: 1, checked: 2 } as const;
+/** A version or letter, and a time. */
 const HEAD_BYTES = 1 + 8;
+const CHECKSUM_BYTES = 4;
 const LETTERS = { result: 0x72, use: 0x75 } as const;
 /** When there are too many results, this fraction of the maximum is dropped. */
 const DROPPED_PART = 1 / 64;
@@ -42,11 +50,14 @@ const GATHERED = { ms: 100, bytes: 1024 * 1024 } as const;
 
 /**
  * The action results on this node: short byte strings under keys of 32 bytes. It is a cache, so results are written
- * shortly after they are accepted, nothing is synced, and an unreadable result counts as missing
- * (docs/internals/formats.md#the-action-cache).
+ * shortly after they are accepted, nothing is synced, a damaged result counts as missing, and a damaged database is
+ * discarded (docs/internals/formats.md#the-action-cache).
  */
 export class ResultTable {
-  readonly #database: Database<Uint8Array>;
+  #database: Database<Uint8Array>;
+  #watch: DatabaseWatch;
+  /** The replacement of a damaged database. Until it has succeeded, no result is returned or stored. */
+  #discarding: Promise<void> | null = null;
   readonly #options: ResultTableOptions;
   readonly #totals = { count: 0, bytes: 0 };
   /** The last change of each key that the database does not have yet. */
@@ -60,20 +71,25 @@ export class ResultTable {
 
   /** @throws Fault `diskFull`, `diskFailed` */
   static async open(location: string, options: ResultTableOptions): Promise<ResultTable> {
-    const database = await openDatabase<Uint8Array>(location, OPTIONS);
+    const database = await openIntact(location).catch((error: unknown) => {
+      if (!isCorrupt(error)) throw error;
+      options.onLost(error);
+      return openEmpty(location);
+    });
     const table = new ResultTable(database, options);
-    for await (const value of database.values(ALL_RESULTS)) table.#count(1, value.length - HEAD_BYTES);
+    for await (const value of database.values(ALL_RESULTS)) table.#count(1, resultIn(value).length);
     return table;
   }
 
   private constructor(database: Database<Uint8Array>, options: ResultTableOptions) {
     this.#database = database;
     this.#options = options;
+    this.#watch = this.#startWatch();
   }
 
   /** @param key 64 hexadecimal digits @returns null when there is no result */
   get(key: string): Uint8Array | null {
-    const row = this.#read(key);
+    const row = this.#discarding === null ? this.#read(key) : null;
     if (row === null) return null;
     const now = this.#options.now();
     if (now - row.lastUse >= this.#options.touchEveryMs) this.#change(key, { ...row, lastUse: now }, row);
@@ -82,15 +98,41 @@ export class ResultTable {
 
   /** Replaces an earlier result. */
   async put(key: string, bytes: Uint8Array): Promise<void> {
+    if (this.#discarding !== null) return;
     // The bytes may be a small part of a buffer, or one that is used again.
     this.#change(key, { lastUse: this.#options.now(), bytes: new Uint8Array(bytes) }, this.#read(key));
     if (this.#gatheredBytes >= GATHERED.bytes) await this.#written;
-    if (this.#isOver()) await (this.#dropping ??= this.#dropOldest().finally(() => (this.#dropping = null)));
+    if (this.#discarding !== null || !this.#isOver()) return;
+    await (this.#dropping ??= this.#dropOldest().finally(() => (this.#dropping = null)));
+  }
+
+  /** Verifies the database at once, and discards it if it is damaged. */
+  async check(): Promise<void> {
+    await this.#watch.checkAll().catch(() => this.#discarding);
   }
 
   async close(): Promise<void> {
+    await this.#discarding;
+    await this.#watch.stop();
     await this.#flush();
     await this.#database.close();
+  }
+
+  #startWatch(): DatabaseWatch {
+    return new DatabaseWatch(this.#database.location, (fault) => {
+      this.#options.onLost(fault);
+      this.#discarding = this.#discard().catch(this.#options.onLost);
+    });
+  }
+
+  async #discard(): Promise<void> {
+    await this.#dropping?.catch(() => undefined);
+    await this.#flush();
+    await this.#database.close();
+    this.#database = await openEmpty(this.#database.location);
+    this.#count(-this.#totals.count, -this.#totals.bytes);
+    this.#watch = this.#startWatch();
+    this.#discarding = null;
   }
 
   #read(key: string): Row | null {
@@ -98,8 +140,10 @@ export class ResultTable {
     if (unwritten !== undefined) return unwritten.row;
     const value = this.#database.getSync(resultKey(key));
     if (value === undefined) return null;
-    if (value[0] !== VERSION || value.length < HEAD_BYTES) throw new Fault('corrupt', 'a result cannot be read');
-    return { lastUse: timeIn(value), bytes: value.subarray(HEAD_BYTES) };
+    if (isIntact(key, value)) return { lastUse: timeIn(value), bytes: resultIn(value) };
+    this.#options.onLost(new Fault('corrupt', `the result ${key} is damaged`));
+    this.#drop(key);
+    return null;
   }
 
   #change(key: string, row: Row | null, before: Row | null): void {
@@ -121,7 +165,8 @@ export class ResultTable {
 
   async #write(changes: readonly Change[]): Promise<void> {
     try {
-      if (changes.length > 0) await this.#database.batch(changes.flatMap(operationsOf));
+      const version = this.#options.hasChecksums?.() === true ? VERSIONS.checked : VERSIONS.plain;
+      if (changes.length > 0) await this.#database.batch(changes.flatMap((change) => operationsOf(change, version)));
     } catch (error) {
       for (const { row, before } of changes) this.#replaceInTotals(row, before);
       this.#options.onLost(error);
@@ -163,14 +208,45 @@ export class ResultTable {
   #drop(key: string): void {
     const value = this.#unwritten.has(key) ? undefined : this.#database.getSync(resultKey(key));
     if (value === undefined) return;
-    this.#change(key, null, { lastUse: 0, bytes: value.subarray(HEAD_BYTES) });
+    this.#change(key, null, { lastUse: 0, bytes: resultIn(value) });
   }
 }
 
-function operationsOf({ key, row, before }: Change) {
+async function openIntact(location: string): Promise<Database<Uint8Array>> {
+  await checkBeforeOpening(location, ALL_TABLES);
+  return await openDatabase<Uint8Array>(location, OPTIONS);
+}
+
+async function openEmpty(location: string): Promise<Database<Uint8Array>> {
+  await rm(location, { recursive: true, force: true });
+  return await openDatabase<Uint8Array>(location, OPTIONS);
+}
+
+function headBytesOf(version: number | undefined): number {
+  return version === VERSIONS.checked ? HEAD_BYTES + CHECKSUM_BYTES : HEAD_BYTES;
+}
+
+function resultIn(value: Uint8Array): Uint8Array {
+  return value.subarray(headBytesOf(value[0]));
+}
+
+/** The checksum includes the key, so that a damaged key cannot lead to the result of another action. */
+function checksumOf(key: string, result: Uint8Array): number {
+  return crc32(result, crc32(key));
+}
+
+function isIntact(key: string, value: Uint8Array): boolean {
+  const [version] = value;
+  if (value.length < headBytesOf(version)) return false;
+  if (version !== VERSIONS.checked) return version === VERSIONS.plain;
+  return new DataView(value.buffer, value.byteOffset).getUint32(HEAD_BYTES) === checksumOf(key, resultIn(value));
+}
+
+function operationsOf({ key, row, before }: Change, version: number) {
   if (row === null) return [{ type: 'del' as const, key: resultKey(key) }];
-  const head = Buffer.alloc(HEAD_BYTES, VERSION);
+  const head = Buffer.alloc(headBytesOf(version), version);
   head.writeBigUInt64BE(BigInt(row.lastUse), 1);
+  if (version === VERSIONS.checked) head.writeUInt32BE(checksumOf(key, row.bytes), HEAD_BYTES);
   return [
     ...(before === null ? [] : [{ type: 'del' as const, key: useKey(key, before.lastUse) }]),
     { type: 'put' as const, key: resultKey(key), value: Buffer.concat([head, row.bytes]) },

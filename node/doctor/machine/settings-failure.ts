@@ -26,10 +26,10 @@ function causeOf({ message }: Error, dataDir: string | null, start: RepairContex
   if (dataDir !== null && /^reading .*\b(?:ENOTDIR|EACCES|EIO)\b/.test(message)) {
     return problem('data', message, repair('use a folder that this user can read', `${start} … --data FOLDER`));
   }
-  const damaged = /^(.*\/node\.json) cannot be read$/.exec(message)?.[1];
+  const damaged = /^(.*\/node\.json) cannot be read\./.exec(message)?.[1];
   if (damaged !== undefined) {
     const how = 'remove it, and give the addresses of the node at its next start';
-    return problem('data', message, repair(how, `rm ${word(damaged)}`));
+    return problem('data', `${damaged} cannot be read`, repair(how, `rm ${word(damaged)}`));
   }
   return problem('settings', message, repair('correct the setting; this lists them', `${start} --help`));
 }

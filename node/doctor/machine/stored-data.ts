@@ -2,7 +2,6 @@ import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:f
 import { join } from 'node:path';
 import { errorCode, errorMessage, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { CLUSTER_KEY_BYTES } from '../../platform/libp2p/cluster-key.ts';
 import { decodeNodeKey, nodeIdOf } from '../../platform/libp2p/identity.ts';
 import { readRejoining } from '../../server/recovery/rejoin.ts';
 import { readKeys } from '../../server/secrets/key-ring.ts';
@@ -78,9 +77,7 @@ async function whyRejoin(dataDir: string, { clusterId, nodeId }: FolderFormat): 
   if (has('removed.json')) return 'this node was removed from its cluster';
   if (has('copied.json')) return 'a member has refused this data folder as a copy or an old disk image';
   if (has('wrong-state.json')) return "this node's state differs from that of the majority";
-  if (clusterId !== null && (await readKeys(secretFilesOf(dataDir))).clusterKey.length !== CLUSTER_KEY_BYTES) {
-    return 'cluster.key is damaged';
-  }
+  if (clusterId !== null) await readKeys(secretFilesOf(dataDir));
   const self = await storedNodeId(dataDir);
   if (nodeId === null) return null;
   if (self !== nodeId) return `the key of node ${nodeId} is missing from node.key`;

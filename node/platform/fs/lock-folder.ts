@@ -1,8 +1,10 @@
-import { rm, writeFile } from 'node:fs/promises';
+import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Rejection } from '../../../src/base/errors.ts';
-import { openDatabase } from './database.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { type Database, openDatabase } from './database.ts';
 import { createFolder, readIfPresent } from './files.ts';
+
+const OPTIONS = { keys: 'utf8', compression: 'none', writeBufferBytes: 64 * 1024, cacheBytes: 0 } as const;
 
 export interface FolderLock {
   close(): Promise<void>;
@@ -17,8 +19,7 @@ export async function lockFolder(path: string, user: 'node' | 'worker'): Promise
   await createFolder(path, 0o700);
   const pidFile = join(path, 'lock.pid');
   try {
-    const options = { keys: 'utf8', compression: 'none', writeBufferBytes: 64 * 1024, cacheBytes: 0 } as const;
-    const lock = await openDatabase<string>(join(path, 'lock'), options);
+    const lock = await openLock(join(path, 'lock'));
     await writeFile(pidFile, `${process.pid}\n`, { mode: 0o600 });
     return {
       async close() {
@@ -32,5 +33,20 @@ export async function lockFolder(path: string, user: 'node' | 'worker'): Promise
     throw new Rejection('conflict', `another ${user} uses the data folder ${path}: process ${pid}`, {
       field: '--data',
     });
+  }
+}
+
+/** The database holds no data, so a damaged one is created again. Its file `LOCK` stays, which others may hold by now. */
+async function openLock(location: string): Promise<Database<string>> {
+  try {
+    return await openDatabase<string>(location, OPTIONS);
+  } catch (error) {
+    if (!(error instanceof Fault) || error.causedBy === 'machine') throw error;
+    try {
+      for (const name of await readdir(location)) if (name !== 'LOCK') await rm(join(location, name), { force: true });
+    } catch {
+      throw error;
+    }
+    return await openDatabase<string>(location, OPTIONS);
   }
 }

@@ -1,3 +1,4 @@
+import { createPrivateKey, createPublicKey } from 'node:crypto';
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys';
 import type { PrivateKey } from '@libp2p/interface';
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
@@ -5,6 +6,9 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 
 const NODE_KEY = 'node.key';
+/** What precedes the seed of an Ed25519 key in PKCS #8 (RFC 8410). */
+const PKCS8_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex');
+const SEED_BYTES = 32;
 
 /** The storage for the node's secrets: small files that only the owner can read. */
 export interface SecretFolder {
@@ -38,11 +42,18 @@ export function encodeNodeKey(key: PrivateKey): Uint8Array {
 export function decodeNodeKey(bytes: Uint8Array): PrivateKey {
   try {
     const key = privateKeyFromProtobuf(bytes);
-    if (key.type === 'Ed25519') return key;
+    if (key.type === 'Ed25519' && isPair(key)) return key;
   } catch (error) {
     throw new Fault('corrupt', "the node's key cannot be decoded", { cause: error });
   }
-  throw new Fault('corrupt', "the node's key is not an Ed25519 key");
+  throw new Fault('corrupt', "the node's key is damaged, or is not an Ed25519 key");
+}
+
+/** The stored key has its private and its public half. The second follows from the first, and so serves as a checksum. */
+function isPair({ raw, publicKey }: PrivateKey): boolean {
+  const key = Buffer.concat([PKCS8_PREFIX, raw.subarray(0, SEED_BYTES)]);
+  const derived = createPublicKey(createPrivateKey({ key, format: 'der', type: 'pkcs8' })).export({ format: 'jwk' });
+  return derived.x === Buffer.from(publicKey.raw).toString('base64url');
 }
 
 export function nodeIdOf(key: PrivateKey): NodeId {

@@ -4,6 +4,7 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { FILE_MODE, type AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
+import { jsonWithChecksum, parseWithChecksum } from '../../platform/fs/json-checksum.ts';
 
 /** How an attempt ended, as stored on disk until the cluster has committed it. */
 export interface Ending {
@@ -31,13 +32,16 @@ interface StoredEnding extends Ending {
  * @throws a system error, for example when the disk is full
  */
 export function writeOutcome(layout: AttemptLayout, ending: Ending): void {
-  writeFileSync(layout.outcome, JSON.stringify({ version: VERSION, boot: THIS_BOOT, ...ending }), { mode: FILE_MODE });
+  writeFileSync(layout.outcome, jsonWithChecksum({ version: VERSION, boot: THIS_BOOT, ...ending }), {
+    mode: FILE_MODE,
+  });
 }
 
-/** Null when the file is missing or was written only partially. */
+/** Null when the file is missing, is damaged or was written only partially. */
 export function readOutcome(layout: AttemptLayout): Ending | null {
   try {
-    const { version, boot = THIS_BOOT, ...ending } = JSON.parse(readFileSync(layout.outcome, 'utf8')) as StoredEnding;
+    const stored = parseWithChecksum(readFileSync(layout.outcome, 'utf8')) as StoredEnding;
+    const { version, boot = THIS_BOOT, ...ending } = stored;
     if (version !== VERSION) return null;
     if (boot === THIS_BOOT || ending.end.outcome !== 'succeeded') return ending;
     // This file may have reached the disk before the outputs and the log did.

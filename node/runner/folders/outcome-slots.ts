@@ -1,6 +1,7 @@
 import { constants, openSync, readFileSync, writeSync } from 'node:fs';
 import { Fault } from '../../../src/base/errors.ts';
 import { type AttemptKey, FILE_MODE, isAttemptKey } from '../../platform/attempts/attempt-layout.ts';
+import { jsonWithChecksum, parseWithChecksum } from '../../platform/fs/json-checksum.ts';
 import type { Ending } from './outcome-file.ts';
 
 /** A slot lies within one page, so a killed process has written all of it or nothing. */
@@ -43,7 +44,7 @@ export class OutcomeSlots {
 
   /** @returns its slot; null if the outcome is too long @throws a system error; Fault `diskFull` */
   write(key: AttemptKey, ending: Ending): number | null {
-    const text = JSON.stringify({ key, ending });
+    const text = jsonWithChecksum({ key, ending });
     if (Buffer.byteLength(text) >= SLOT_BYTES) return null;
     this.#buffer.fill(' ', this.#buffer.write(text)).write('\n', SLOT_BYTES - 1);
     const slot = this.#free.at(-1) ?? this.#slots;
@@ -63,7 +64,7 @@ export class OutcomeSlots {
 /** Null for a slot that is free or damaged. */
 function readSlot(bytes: Buffer): Omit<SlotOutcome, 'slot'> | null {
   try {
-    const { key, ending } = JSON.parse(bytes.toString()) as SlotOutcome;
+    const { key, ending } = parseWithChecksum(bytes.toString()) as SlotOutcome;
     return isAttemptKey(key) && typeof ending.end.outcome === 'string' ? { key, ending } : null;
   } catch {
     return null;

@@ -1,6 +1,7 @@
 import { createServer } from 'node:net';
 import { type Address, interfaceAddresses, parseAddress } from '../../platform/net/address.ts';
 import { readNodeFile } from '../storage/node-files.ts';
+import { withRepair } from '../storage/repair-advice.ts';
 import type { NodeConfig } from './config.ts';
 import type { Settings } from './settings.ts';
 
@@ -28,9 +29,13 @@ export async function resolveAddresses(settings: Settings, dataDir: string): Pro
 
 /** @throws Fault `corrupt`, `diskFailed` */
 async function readLastStart(dataDir: string): Promise<LastStart> {
-  const file = await readNodeFile(dataDir);
-  if (file === null) return { http: null, p2p: null, grpc: null };
-  return { http: parseAddress(file.http), p2p: parseAddress(file.p2p), grpc: parseAddress(file.grpc ?? '') };
+  try {
+    const file = await readNodeFile(dataDir);
+    if (file === null) return { http: null, p2p: null, grpc: null };
+    return { http: parseAddress(file.http), p2p: parseAddress(file.p2p), grpc: parseAddress(file.grpc ?? '') };
+  } catch (error) {
+    throw withRepair(error, 'removeFile');
+  }
 }
 
 /**

@@ -82,6 +82,7 @@ export async function readKeys(folder: Pick<Folder, 'readSecret'>): Promise<Keys
   const text = await folder.readSecret(CLUSTER_KEY);
   if (text === null) throw new Fault('corrupt', `${CLUSTER_KEY} is missing from the data folder`);
   const clusterKey = Buffer.from(text, 'base64url');
+  if (clusterKey.length !== CLUSTER_KEY_BYTES) throw new Fault('corrupt', `${CLUSTER_KEY} is damaged`);
   return { clusterKey, otherKeys: (await readOthers(folder)).filter(({ key }) => !clusterKey.equals(key)) };
 }
 

@@ -3,12 +3,13 @@ import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import { readIfPresent, removeTemporaryFiles, syncFolder, writeDurably } from '../../platform/fs/files.ts';
+import { jsonWithChecksum, parseWithChecksum } from '../../platform/fs/json-checksum.ts';
 import { type FolderLock, lockFolder } from '../../platform/fs/lock-folder.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { NODE_FILE, type NodeFile, readNodeFile, readSecret, type SecretName } from './node-files.ts';
+import { withRepair } from './repair-advice.ts';
 
 /**
  * The format version of the whole data folder is the highest level of a cluster (cluster-level.ts) whose data it may
@@ -128,19 +129,32 @@ export async function readStoredFormat(path: string): Promise<FolderFormat | nul
   const file = join(path, FORMAT_FILE);
   const text = await readIfPresent(file);
   if (text === null) return null;
-  const json = parseJsonOrNull(text.toString());
+  const json = parseFormat(file, text.toString());
   const known = versionSchema.safeParse(json);
   if (known.success && known.data.version > FORMAT_VERSION) {
     const newer = `has format ${known.data.version}; this program supports up to ${FORMAT_VERSION}`;
     throw new Rejection('wrongVersion', `the data folder ${path} ${newer}: use a newer version of quorate`);
   }
   const format = formatSchema.safeParse(json);
-  if (!format.success) throw new Fault('corrupt', `${file} cannot be read: ${format.error.message}`);
+  if (!format.success) throw unreadableFormat(file, format.error);
   return format.data;
 }
 
+function parseFormat(file: string, text: string): unknown {
+  try {
+    return parseWithChecksum(text);
+  } catch (error) {
+    throw unreadableFormat(file, error);
+  }
+}
+
+/** `quorate rejoin` needs this file too. */
+function unreadableFormat(file: string, cause: unknown): Fault {
+  return withRepair(new Fault('corrupt', `${file} cannot be read`, { cause }), 'replace');
+}
+
 function writeFormat(path: string, format: FolderFormat): Promise<void> {
-  return writeDurably(join(path, FORMAT_FILE), `${JSON.stringify(format)}\n`, 0o600);
+  return writeDurably(join(path, FORMAT_FILE), `${jsonWithChecksum(format)}\n`, 0o600);
 }
 
 function createDataFolder(path: string, lock: FolderLock, read: FolderFormat): DataFolder {

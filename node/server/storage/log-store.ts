@@ -8,12 +8,14 @@ import { AssertionError, Fault } from '../../../src/base/errors.ts';
 import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { removeTemporaryFiles, syncFolder } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
+import { ALL_TABLES, checkBeforeOpening, isCorrupt } from '../../platform/leveldb/check-database.ts';
 import { buildChange, type Log, type LogChange, settle } from './log-change.ts';
 import { type LoadedLog, loadLog } from './log-load.ts';
 import { type LogWrite, planWrites, writeBytes } from './log-plan.ts';
 import { createPurge, type Purge } from './log-purge.ts';
 import { ANY_ROOM, type EnsureRoom } from './log-room.ts';
-import type { LogStore } from './ports.ts';
+import type { LogStore, StateStore } from './ports.ts';
+import { withRepair } from './repair-advice.ts';
 import { type VoteFile, voteFileAt } from './vote-file.ts';
 
 export interface LogStoreOptions {
@@ -44,6 +46,7 @@ export async function openLogStore(folder: string, options: Partial<LogStoreOpti
     }
     await removeTemporaryFiles(folder);
     const ballot = await voteFile.read();
+    await checkBeforeOpening(join(folder, DATABASE), ALL_TABLES);
     database = await openDatabase<Uint8Array>(join(folder, DATABASE), {
       keys: 'view',
       compression: 'none',
@@ -61,12 +64,21 @@ export async function openLogStore(folder: string, options: Partial<LogStoreOpti
   }
 }
 
+/**
+ * A log whose last records are damaged looks as if a crash had interrupted their write. Only durable entries are applied,
+ * so the state shows that they did exist.
+ * @throws Fault `corrupt`
+ */
+export function expectAppliedEntries({ loaded }: LogStore, { applied }: Pick<StateStore, 'applied'>): void {
+  const last = loaded.entries.at(-1)?.index ?? loaded.snapshot?.index ?? 0;
+  if (applied <= last) return;
+  throw withRejoinAdvice(new Fault('corrupt', `the log is damaged: it ends at ${last}, but ${applied} was applied`));
+}
+
 function withRejoinAdvice(error: Error): Error {
-  if (!(error instanceof Fault) || error.code !== 'corrupt') return error;
-  const way =
-    'This node must not vote, because it may have lost votes or acknowledged entries. `quorate rejoin` moves its log ' +
-    'away, so that it can join again with a join token, as a new node.';
-  return new Fault('corrupt', `${error.message}. ${way}`, { cause: error });
+  if (!isCorrupt(error)) return error;
+  const danger = 'This node must not vote, because it may have lost votes or acknowledged entries';
+  return withRepair(new Fault('corrupt', `${error.message}. ${danger}`, { cause: error }));
 }
 
 export interface LogStoreDependencies {

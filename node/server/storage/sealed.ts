@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { z } from 'zod';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 
 /** Small records with a checksum, so that damage is detected: version u8 · CRC-32 of the rest u32 LE · JSON. */
 const SEAL_VERSION = 1;
@@ -15,18 +15,15 @@ export function seal(value: unknown): Uint8Array {
   return bytes;
 }
 
-/** @throws Fault `corrupt`, Rejection `wrongVersion` */
+/** @throws Fault `corrupt` */
 export function unseal<Schema extends z.ZodType>(bytes: Uint8Array, schema: Schema, what: string): z.infer<Schema> {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (view.length < HEADER_BYTES) throw new Fault('corrupt', `${what} is truncated`);
   const version = view.readUInt8(0);
   const json = view.subarray(HEADER_BYTES);
   if (crc32(json) !== view.readUInt32LE(1)) throw new Fault('corrupt', `${what} has a wrong checksum`);
-  if (version !== SEAL_VERSION)
-    throw new Rejection(
-      'wrongVersion',
-      `${what} has version ${version}; this program supports version ${SEAL_VERSION}`,
-    );
+  // A folder of a newer program has been refused for its format.json before any such value is read.
+  if (version !== SEAL_VERSION) throw new Fault('corrupt', `${what} has the unknown version ${version}`);
   const parsed = schema.safeParse(parseJson(json, what));
   if (!parsed.success) throw new Fault('corrupt', `${what} has an unexpected format: ${parsed.error.message}`);
   return parsed.data;

@@ -9,7 +9,7 @@ import { encodeApplied, flushDatabase, openStateDatabase } from './state-databas
 import { findLiveState, nextState, offerState, removeOtherStates, switchState, withdrawState } from './state-folder.ts';
 import { encodeIndexVersion, indexRowsOfAll } from './state-index.ts';
 import { APPLIED_KEY, INDEX_VERSION_KEY, tableOf } from './state-keys.ts';
-import { openStateFolder } from './state-store.ts';
+import { type OnDamage, openStateFolder } from './state-store.ts';
 import type { ReceivedSnapshot, SnapshotInbox } from './ports.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 
@@ -17,7 +17,7 @@ import { storageError } from '../../platform/fs/storage-error.ts';
  * Receives snapshots next to the live state in `parent`. Only one is accepted at a time: others are refused as
  * `overloaded` until it is installed or discarded.
  */
-export function createSnapshotInbox(parent: string, ensureRoom = ANY_ROOM): SnapshotInbox {
+export function createSnapshotInbox(parent: string, ensureRoom = ANY_ROOM, onDamage?: OnDamage): SnapshotInbox {
   let state: 'empty' | 'taken' = 'empty';
 
   async function release(folder: string): Promise<void> {
@@ -51,7 +51,7 @@ export function createSnapshotInbox(parent: string, ensureRoom = ANY_ROOM): Snap
           await withdrawState(parent);
           await removeOtherStates(parent, name);
           state = 'empty';
-          return await openStateFolder(folder, ensureRoom);
+          return await openStateFolder(folder, ensureRoom, onDamage);
         } catch (error) {
           throw storageError(error, `installing a snapshot in ${parent}`);
         }

@@ -2,10 +2,12 @@ import { z } from 'zod';
 import type { Index } from '../../../raft/types.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { Job } from '../../../src/jobs/job.ts';
-import { decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
+import { decodeRecord, encodeRecord, type RecordFormat } from '../../../src/state/codec.ts';
 import { copiedLogKey, logKey } from '../../../src/state/tables/records.ts';
 import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import { type Database, openDatabase } from '../../platform/fs/database.ts';
+import { checkBeforeOpening, OPENING_BYTES } from '../../platform/leveldb/check-database.ts';
+import { logNames } from '../../platform/leveldb/log-file.ts';
 import { seal, unseal } from './sealed.ts';
 import { indexRowsOf } from './state-index.ts';
 import {
@@ -15,10 +17,11 @@ import {
   FINAL_JOB_PREFIX,
   FLUSHED_KEY,
   JOB_RECORDS,
+  LIVE_RECORDS,
   placeOf,
   TABLE_PREFIXES,
 } from './state-keys.ts';
-import { logNames, trimToPrefix } from './wal-prefix.ts';
+import { trimToPrefix } from './wal-prefix.ts';
 
 export type StateDatabase = Database<string>;
 export type Row = [key: string, value: Uint8Array];
@@ -47,7 +50,14 @@ const FLUSH_TRIES = 100;
 
 const JOB_ID_LENGTH = 36;
 
+const OWN_VALUES = { gte: '!', lt: '#' } as const;
+
 const appliedSchema = z.int().nonnegative();
+
+/** Verifies the tables that the start reads, and in a small state all others. @throws Fault `corrupt` */
+export async function checkStateDatabase(folder: string): Promise<void> {
+  await checkBeforeOpening(folder, { ranges: [OWN_VALUES, ...LIVE_RECORDS], bytes: OPENING_BYTES });
+}
 
 export async function openStateDatabase(folder: string): Promise<StateDatabase> {
   await trimToPrefix(folder);
@@ -181,6 +191,7 @@ export function addOperations(
   operations: Operation[],
   record: StateRecord,
   formerJobs: ReadonlyMap<string, Job>,
+  format: RecordFormat,
 ): void {
   const place = placeOf(record);
   // Records of other tables, such as `revived`, can have the key of a job.
@@ -189,7 +200,7 @@ export function addOperations(
   operations.push(
     record.value === null
       ? { type: 'del', key: place.key }
-      : { type: 'put', key: place.key, value: encodeRecord(record.table, record.value) },
+      : { type: 'put', key: place.key, value: encodeRecord(record.table, record.value, format) },
   );
   if (place.formerKey !== null) operations.push({ type: 'del', key: place.formerKey });
   if (record.value === null && former !== undefined) {

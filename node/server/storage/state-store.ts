@@ -3,15 +3,20 @@ import type { Index } from '../../../raft/types.ts';
 import type { AuditEntry } from '../../../src/access/audit/entry.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { assert, AssertionError, Fault } from '../../../src/base/errors.ts';
-import { decodeRecord } from '../../../src/state/codec.ts';
+import { decodeRecord, type RecordFormat } from '../../../src/state/codec.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
+import type { ClusterRecord } from '../../../src/state/tables/records.ts';
 import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
+import { DatabaseWatch } from '../../platform/leveldb/database-watch.ts';
 import { encodeDump } from './dump-codec.ts';
 import { jobsAmong, liveJobIds, mergedJobs } from './job-listing.ts';
 import { ANY_ROOM, type EnsureRoom } from './log-room.ts';
 import type { KeptJob, StateStore } from './ports.ts';
+import { withRepair } from './repair-advice.ts';
 import {
   addOperations,
+  checkStateDatabase,
   countRows,
   encodeApplied,
   flushDatabase,
@@ -23,6 +28,7 @@ import {
   readJobRows,
   readParts,
   readRows,
+  type Row,
   type Snapshot,
   type StateDatabase,
   withoutOrphans,
@@ -48,38 +54,58 @@ const DIGEST_PAUSE_MS = 20;
 /** Rows of the first read of the index. */
 const FIRST_STEP = 16;
 
+const CLUSTER_KEY = databaseKey('cluster', 'cluster');
+
+/** Called when the files of an open state turn out to be damaged. The store then refuses all writes. */
+export type OnDamage = (fault: Fault) => void;
+
 /**
  * Opens or creates the live state in `parent`, and removes what crashes left there. `logBegin` is the index of the
  * snapshot after which the log begins, or 0 without one.
  * @throws Fault `corrupt`, `diskFull`, `diskFailed`; Rejection `conflict`, `wrongVersion`
  */
-export async function openStateStore(parent: string, logBegin: Index = 0, ensureRoom = ANY_ROOM): Promise<StateStore> {
+export async function openStateStore(
+  parent: string,
+  logBegin: Index = 0,
+  ensureRoom = ANY_ROOM,
+  onDamage?: OnDamage,
+): Promise<StateStore> {
   try {
     await finishSwitch(parent, logBegin);
     const live = await findLiveState(parent);
     await removeOtherStates(parent, live);
-    return await openStateFolder(join(parent, live), ensureRoom);
+    await checkStateDatabase(join(parent, live));
+    return await openStateFolder(join(parent, live), ensureRoom, onDamage);
   } catch (error) {
-    throw withRejoinAdvice(storageError(error, `opening the state in ${parent}`));
+    throw withRepair(storageError(error, `opening the state in ${parent}`));
   }
 }
 
-function withRejoinAdvice(error: Error): Error {
-  if (!(error instanceof Fault) || error.code !== 'corrupt') return error;
-  const way =
-    '`quorate rejoin` moves it away, so that this node can join again as a new node and fetch the state from the others.';
-  return new Fault('corrupt', `${error.message}. ${way}`, { cause: error });
-}
-
-export async function openStateFolder(folder: string, ensureRoom: EnsureRoom): Promise<StateStore> {
+export async function openStateFolder(
+  folder: string,
+  ensureRoom: EnsureRoom,
+  onDamage: OnDamage = () => {},
+): Promise<StateStore> {
   const database = await openStateDatabase(folder);
   try {
     await ensureIndex(database, () => readJobRows(database));
-    return createStateStore({ database, ensureRoom }, await readApplied(database));
+    const cluster = await database.get(CLUSTER_KEY);
+    const format = formatFor(cluster === undefined ? null : decodeRecord('cluster', cluster));
+    return createStateStore({ database, ensureRoom, onDamage }, { applied: await readApplied(database), format });
   } catch (error) {
     await database.close();
     throw error;
   }
+}
+
+function formatFor(cluster: ClusterRecord | null): RecordFormat {
+  return clusterHas({ cluster }, 'valueChecksums') ? 'checked' : 'plain';
+}
+
+interface StateStoreDependencies {
+  readonly database: StateDatabase;
+  readonly ensureRoom: EnsureRoom;
+  readonly onDamage: OnDamage;
 }
 
 /** Changes that are written together. */
@@ -97,11 +123,11 @@ interface Group {
 }
 
 function createStateStore(
-  { database, ensureRoom }: { readonly database: StateDatabase; readonly ensureRoom: EnsureRoom },
-  appliedAtOpening: Index,
+  { database, ensureRoom, onDamage }: StateStoreDependencies,
+  opened: { readonly applied: Index; readonly format: RecordFormat },
 ): StateStore {
-  let applied = appliedAtOpening;
-  let asked = appliedAtOpening;
+  let { applied, format } = opened;
+  let asked = applied;
   /** The groups that are not in the database yet, oldest first. */
   const unwritten: Group[] = [];
   /** The last of them, while changes are added to it. */
@@ -109,6 +135,10 @@ function createStateStore(
   let timer: NodeJS.Timeout | undefined;
   let writing: Promise<void> | null = null;
   let ended: Error | null = null;
+  const watch = new DatabaseWatch(database.location, (fault) => {
+    ended ??= fault;
+    onDamage(fault);
+  });
 
   function write(records: readonly StateRecord[], index: Index): Promise<void> {
     if (ended !== null) return Promise.reject(ended);
@@ -169,8 +199,11 @@ function createStateStore(
 
   async function writeGroup(group: Group): Promise<void> {
     const former = await readFormer(database, group.records.values());
+    const cluster = group.records.get(CLUSTER_KEY);
+    if (cluster?.table === 'cluster') format = formatFor(cluster.value);
     const operations: Operation[] = [];
-    for (const record of await withoutOrphans(database, group.records)) addOperations(operations, record, former);
+    for (const record of await withoutOrphans(database, group.records))
+      addOperations(operations, record, former, format);
     operations.push({ type: 'put', key: APPLIED_KEY, value: encodeApplied(group.applied) });
     await ensureRoom();
     await database.batch(operations);
@@ -203,6 +236,15 @@ function createStateStore(
     writeSoon();
     await unwritten.at(-1)?.written.promise;
     if (ended !== null) throw ended;
+  }
+
+  /** The receiver of a dump accepts nothing before its end, which is held back until all tables are verified. */
+  async function* verifiedRows(snapshot: Snapshot): AsyncGenerator<Row> {
+    const verified = watch.checkAll();
+    // The check may fail before anyone awaits it.
+    verified.catch(() => undefined);
+    yield* readRows(database, { ...ALL_RECORDS, snapshot });
+    await verified;
   }
 
   async function reading<Result>(result: Promise<Result>): Promise<Result> {
@@ -285,7 +327,7 @@ function createStateStore(
       const index = await readApplied(database, snapshot);
       return {
         applied: index,
-        chunks: encodeDump(index, readRows(database, { ...ALL_RECORDS, snapshot })),
+        chunks: encodeDump(index, verifiedRows(snapshot)),
         close: () => snapshot.close(),
       };
     },
@@ -301,6 +343,7 @@ function createStateStore(
       ended ??= new Fault('stopping', 'the state is closed');
       writeSoon();
       await writing;
+      await watch.stop();
       await database.close();
     },
   };

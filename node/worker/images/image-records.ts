@@ -1,6 +1,7 @@
 import { mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorCode } from '../../../src/base/errors.ts';
+import { jsonWithChecksum, parseWithChecksum } from '../../platform/fs/json-checksum.ts';
 
 /** What is known of an image that was pulled for jobs. */
 export interface ImageRecord {
@@ -23,10 +24,10 @@ export class ImageRecords {
 
   async get(id: string): Promise<ImageRecord | null> {
     try {
-      return JSON.parse(await readFile(join(this.#folder, id), 'utf8')) as ImageRecord;
+      return parseWithChecksum(await readFile(join(this.#folder, id), 'utf8')) as ImageRecord;
     } catch (error) {
       if (errorCode(error) === 'ENOENT') return null;
-      // A node that ended while it wrote the file leaves an empty one.
+      // A node that ended while it wrote the file leaves an empty one, and a disk may damage it.
       if (error instanceof SyntaxError) return { access: 'credentials', names: [] };
       throw error;
     }
@@ -35,7 +36,7 @@ export class ImageRecords {
   async add(id: string, { access, names }: ImageRecord): Promise<void> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
     const all = new Set([...((await this.get(id))?.names ?? []), ...names]);
-    await writeFile(join(this.#folder, id), JSON.stringify({ access, names: [...all] } satisfies ImageRecord));
+    await writeFile(join(this.#folder, id), jsonWithChecksum({ access, names: [...all] } satisfies ImageRecord));
   }
 
   /** @returns false if it has no record */

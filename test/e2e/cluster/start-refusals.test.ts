@@ -3,6 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { jsonWithChecksum, parseWithChecksum } from '../../../node/platform/fs/json-checksum.ts';
 import { TestCluster } from '../../support/nodes/cluster.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
 
@@ -66,7 +67,7 @@ describe('starting a node', () => {
     const format = join(node.dataDir, 'format.json');
     await node.stop();
     const before = await readFile(format, 'utf8');
-    const newer = JSON.stringify({ ...(JSON.parse(before) as object), version: 999 });
+    const newer = jsonWithChecksum({ ...(parseWithChecksum(before) as object), version: 999 });
     await writeFile(format, newer);
     await expectRefused(node, [], /\(wrongVersion\)/);
     expect(await readFile(format, 'utf8')).toBe(newer);

@@ -82,6 +82,18 @@ test('repairs an index that cannot be opened, under a new store id', async () =>
   expect(await again.bytesOf(b)).toEqual(new Uint8Array(sample(1, 10)));
 });
 
+test('repeats a rebuild that was interrupted', async () => {
+  const folder = await tempFolder();
+  const index = await open(folder);
+  await index.add(a, sample(0, 10), { lastUse: 500, sync: false });
+  await index.close();
+  await writeFile(join(folder, 'REBUILDING'), '');
+  const again = await open(folder);
+  expect(again.storeId).not.toBe(index.storeId);
+  expect(await again.row(a)).toEqual({ size: 10, lastUse: 500, inline: true });
+  expect(await readdir(folder)).not.toContain('REBUILDING');
+});
+
 test('counts blobs of a write that reached the disk although it failed', async () => {
   const index = await open(await tempFolder());
   const batch = Level.prototype.batch as (...given: unknown[]) => Promise<void>;
@@ -117,7 +129,7 @@ function hexOf(key: Uint8Array): string {
   return Buffer.from(key).toString('hex');
 }
 
-test('starts over when an index has an unreadable row after a repair', async () => {
+test('drops an unreadable row when it repairs an index', async () => {
   const folder = await tempFolder();
   const index = await open(folder);
   await index.set(a, { size: 10, lastUse: 1000, inline: false }, null);
@@ -132,7 +144,8 @@ test('starts over when an index has an unreadable row after a repair', async () 
   await database.close();
   await rot(folder, (file) => file.startsWith('MANIFEST'));
   const again = await open(folder);
-  expect([again.blobs, await again.row(a)]).toEqual([0, null]);
+  expect(again.blobs).toBe(1);
+  expect(await again.rows([a, b])).toMatchObject([{ size: 10 }, null]);
 });
 
 test('starts over when nothing in the index can be read', async () => {

@@ -151,12 +151,10 @@ describe('the log', () => {
     const life = await live();
     const bytes = await readFile(life.wal);
     const { vote } = life.past.at(-1)!;
-    for (let at = 1; at < vote.length; at++) {
+    for (let at = 0; at < vote.length; at++) {
       expect(await after(life, bytes, cut(vote, at)), `cut at ${at}`).toBe('refused');
       expect(await after(life, bytes, flip(vote, at)), `byte ${at}`).toBe('refused');
     }
-    expect(await after(life, bytes, cut(vote, 0))).toBe('refused');
-    await expect(after(life, bytes, flip(vote, 0))).rejects.toMatchObject({ code: 'wrongVersion' });
   });
 });
 

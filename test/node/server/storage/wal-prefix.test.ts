@@ -80,9 +80,13 @@ describe('a write-ahead log', () => {
   });
 
   test('is truncated together with newer logs if its end is missing', async () => {
-    expect(await trimmed([one, two.subarray(0, 20)], [three], [four])).toEqual({ '000007.log': one.length });
+    expect(await trimmed([one, two.subarray(0, 20)], [three], [four])).toEqual({
+      '000007.log': one.length,
+      '000106.log': 0,
+      '000205.log': 0,
+    });
     expect(await trimmed([one], [three])).toEqual({ '000007.log': one.length, '000106.log': 0 });
-    expect(await trimmed([], [two])).toEqual({ '000007.log': 0 });
+    expect(await trimmed([], [two])).toEqual({ '000007.log': 0, '000106.log': 0 });
   });
 });
 
