@@ -39,11 +39,11 @@ export function loadRecord(state: ClusterState, record: StateRecord): void {
 function loadRow<Value>(
   state: ClusterState,
   table: Table<StateTable, string, Value> | undefined,
-  key: string,
+  storedKey: string,
   stored: Value,
 ): void {
   assert(table !== undefined, 'a record is of a known table');
-  const value = table.options.upgrade?.(stored) ?? stored;
+  const { key, value } = table.compact(storedKey, table.options.upgrade?.(stored) ?? stored);
   countRecord(state.holdings, table.options.counts ?? [], table.get(key) ?? null, value);
   table.set(key, value);
   setExpiry(state, table, key, value);

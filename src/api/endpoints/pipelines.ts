@@ -8,8 +8,7 @@ import { parseName } from '../../content/cas/digest.ts';
 import { parsePipelineNumber, pipelineName } from '../../pipelines/pipeline-number.ts';
 import { OWN_SECRET, type Pipeline } from '../../pipelines/pipeline.ts';
 import { PIPELINE_STATUSES } from '../../pipelines/statuses.ts';
-import { beginningOf } from '../../state/tables/index-rules.ts';
-import { among, matchesId, newestRecords, withSimilarId } from '../../state/tables/newest-records.ts';
+import { among, beginningWith, matchesId, newestRecords, withSimilarId } from '../../state/tables/newest-records.ts';
 import type { ClusterState } from '../../state/tables/state.ts';
 import {
   consistency,
@@ -129,8 +128,8 @@ export const listPipelines = endpoint({
       narrowings: [
         among(by.number, number),
         among(by.ref, ref),
-        among(by.commit, beginningOf(commit)),
-        among(by.origin, beginningOf(origin)),
+        beginningWith(by.commit, commit),
+        beginningWith(by.origin, origin),
         among(by.status, status),
         among(by.job, job),
         search === undefined

@@ -15,12 +15,11 @@ type Rules<Value> = Readonly<Record<string, IndexRule<Value>>>;
 /** The term of an index that needs only one. */
 export const ALL = '';
 
-/** Git abbreviates commits to at least this length. */
-const BEGINNING_LENGTH = 7;
+export const BEGINNING_LENGTH = 3;
 
-/** The term for texts that are searched by their beginning. Undefined: the text is too short to have one. */
-export function beginningOf(text: string | null | undefined): string | undefined {
-  return (text?.length ?? 0) < BEGINNING_LENGTH ? undefined : text?.slice(0, BEGINNING_LENGTH);
+/** The term for hashes that are searched by their beginning. */
+export function beginningOf(hash: string): string {
+  return hash.slice(0, BEGINNING_LENGTH);
 }
 
 /** The term for short ids. About a hundred ids share one, which takes much less memory than a term for each. */
@@ -47,8 +46,8 @@ export const PIPELINE_INDEXES = {
   name: { termOf: ({ name }) => name },
   number: { termOf: ({ number = null }) => number },
   ref: { termOf: ({ ref }) => ref },
-  commit: { termOf: ({ commit }) => beginningOf(commit) ?? null },
-  origin: { termOf: ({ origin }) => beginningOf(origin) ?? null },
+  commit: { termOf: ({ commit }) => commit && beginningOf(commit) },
+  origin: { termOf: ({ origin }) => origin && beginningOf(origin) },
   status: { termOf: ({ status }) => status },
   job: { termOf: ({ job }) => job },
   root: { termOf: ({ lineage }) => lineage?.root ?? null },

@@ -1,6 +1,6 @@
 import type { Sees } from '../../access/grants.ts';
 import { beginsId, endsId } from '../../base/object-names.ts';
-import { ALL, endOf } from './index-rules.ts';
+import { ALL, BEGINNING_LENGTH, beginningOf, endOf } from './index-rules.ts';
 import type { IndexTerm, RecordIndex, Selection } from './record-index.ts';
 import type { Place } from './sorted-keys.ts';
 
@@ -51,6 +51,19 @@ export function among<Value>(
   terms: IndexTerm | readonly IndexTerm[] | undefined,
 ): Narrowing<Value> {
   return terms === undefined ? undefined : [...new Set([terms].flat())].map((term) => index.of(term));
+}
+
+/** The narrowing for a filter that accepts all hashes with a beginning. The terms of the index come from `beginningOf`. */
+export function beginningWith<Value>(index: RecordIndex<Value>, text: string | undefined): Narrowing<Value> {
+  if (text === undefined) return undefined;
+  if (text.length >= BEGINNING_LENGTH) return [index.of(beginningOf(text))];
+  return among(
+    index,
+    index
+      .terms()
+      .filter((term) => String(term).startsWith(text))
+      .toArray(),
+  );
 }
 
 /** Whether a user who types the text may mean the record with this id. */

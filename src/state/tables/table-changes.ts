@@ -31,8 +31,9 @@ export class TableChanges {
   }
 
   /** Puts a record into its table, or removes it (null), and applies the options of the table. */
-  put<Key extends string, Value>(table: Table<StateTable, Key, Value>, key: Key, value: Value | null): void {
+  put<Key extends string, Value>(table: Table<StateTable, Key, Value>, givenKey: Key, given: Value | null): void {
     assert(table.level <= levelOf(this.state), 'a table is written only from its level on');
+    const { key, value } = given === null ? { key: givenKey, value: null } : table.compact(givenKey, given);
     const { event, eventPer, newest, counts } = table.options;
     if (counts !== undefined) countRecord(this.state.holdings, counts, table.get(key) ?? null, value);
     if (value === null) table.delete(key);

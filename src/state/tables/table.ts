@@ -1,3 +1,4 @@
+import { compactValue } from '../../base/compact-value.ts';
 import { assert } from '../../base/errors.ts';
 import { type Feature, FEATURES, FIRST_LEVEL, levelHas } from '../../base/features.ts';
 import type { Timestamp } from '../../base/time.ts';
@@ -67,6 +68,13 @@ export class Table<Name extends string, Key extends string, Value> extends Map<K
     );
     this.#indexes.push(...indexes.map(([, index]) => index));
     return Object.assign(this, { by: Object.fromEntries(indexes) as Record<Index, RecordIndex<Value>> });
+  }
+
+  /** Returns the form in which a record is put into the table. Tables with indexes grow with history, so memory counts. */
+  compact(key: Key, value: Value): { readonly key: Key; readonly value: Value } {
+    if (this.#indexes.length === 0) return { key, value };
+    const earlier = this.get(key);
+    return { key: earlier === undefined ? compactValue(key) : key, value: compactValue(value, earlier) };
   }
 
   override set(key: Key, value: Value): this {

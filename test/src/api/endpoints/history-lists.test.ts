@@ -117,6 +117,7 @@ it('reads few records for a filter that few match', () => {
     [listPipelines, { search: 'rare#1' }],
     [listPipelines, { ref: 'ref-1' }],
     [listPipelines, { commit: '1cccccc' }],
+    [listPipelines, { commit: '1c' }],
     [listPipelines, { origin: '1ooooooo' }],
     [listGroups, { search: 'name-1' }],
     [listTestRuns, { job: jobId(1) }],
@@ -127,7 +128,6 @@ it('reads few records for a filter that few match', () => {
     expect(list(state, endpoint, filter), JSON.stringify(filter)).toEqual([1]);
     expect(reads() - before, JSON.stringify(filter)).toBeLessThan(40);
   }
-  expect(list(state, listPipelines, { commit: '1c' })).toEqual([1]);
 });
 
 it('reads only the names with the prefix', () => {
