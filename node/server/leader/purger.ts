@@ -1,8 +1,6 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
-import { Shares, type Surplus } from '../../../src/base/shares.ts';
 import { isFinal, isFinalState, keptUntil } from '../../../src/jobs/job.ts';
-import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import { purgedJob } from '../../../src/state/commands/purge.ts';
 import type { Command } from '../../../src/state/proposal.ts';
@@ -13,6 +11,7 @@ import { throwIfRefused } from '../replica/state-access.ts';
 import type { KeptJob } from '../storage/ports.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 import { LEADER_TIMES } from './limits.ts';
+import { SurplusJobs } from './surplus-jobs.ts';
 
 export interface PurgerDependencies {
   readonly replica: Pick<Replica, 'propose' | 'state'> & { readonly applier: Pick<Applier, 'read' | 'applied'> };
@@ -28,21 +27,21 @@ export interface PurgerOptions {
 }
 
 /**
- * The part by which the final jobs may exceed their limit. Finding the surplus may read all of them, so it is done for
- * many at once.
+ * The part by which the final jobs may exceed their limit. Finding the surplus reads the index of all of them, so it is
+ * done for many at once.
  */
 const TOLERANCE = 1 / 20;
 
-/** Jobs that are read together in the search for the surplus. */
-const JOBS_PER_READ = 256;
+/** Jobs that a round reads before it knows whether a whole batch has expired. */
+const FIRST_READ = 32;
 
 /** The state of one period of leadership. Work that began in an earlier period is ignored. */
 interface Tenure {
   /** The number of final jobs in the database, or null if they must be counted. */
   kept: number | null;
   countedAt: number;
-  /** Null: no pass is in progress. */
-  surplus: SurplusJobs | null;
+  /** A count or a failure replaces this, so that the jobs that its passes have skipped are read again. */
+  surplus: SurplusJobs;
   state: 'waiting' | 'purging';
   wakeAt: number;
   timer: NodeJS.Timeout | null;
@@ -70,7 +69,14 @@ export class Purger {
 
   start(): void {
     if (this.#tenure !== null) return;
-    this.#tenure = { kept: null, countedAt: 0, surplus: null, state: 'waiting', wakeAt: Infinity, timer: null };
+    this.#tenure = {
+      kept: null,
+      countedAt: 0,
+      surplus: this.#newSurplus(),
+      state: 'waiting',
+      wakeAt: Infinity,
+      timer: null,
+    };
     this.#wakeAt(this.#tenure, this.#dependencies.clock.reached() + LEADER_TIMES.purgePauseMs);
   }
 
@@ -115,7 +121,7 @@ export class Purger {
     try {
       next = await this.#purge(tenure);
     } catch (error) {
-      tenure.surplus = null;
+      tenure.surplus = this.#newSurplus();
       if (tenure === this.#tenure)
         this.#dependencies.logger.warn({ err: error }, 'final jobs were not purged; trying again');
       next = this.#dependencies.clock.reached() + LEADER_TIMES.purgePauseMs;
@@ -134,15 +140,16 @@ export class Purger {
     if (tenure.kept === null) {
       tenure.kept = await replica.applier.read((store) => store.countFinal());
       tenure.countedAt = this.#dependencies.clock.reached();
+      if (!tenure.surplus.isInPass) tenure.surplus = this.#newSurplus();
     }
-    const first = await replica.applier.read((store) => store.firstToExpire(batch + 1));
     const now = this.#dependencies.clock.reached();
+    const first = await this.#firstToExpire(now);
     const expired = first.filter(({ until }) => until <= now).slice(0, batch);
     const surplus = await this.#surplus(tenure, expired.length);
     if (tenure !== this.#tenure) return Infinity;
     const due = [...expired, ...surplus.filter(({ until }) => until > now)];
     if (due.length > 0) throwIfRefused(await replica.propose(SYSTEM, [await this.#purgeCommand(due)]));
-    const hasMore = tenure.surplus !== null || (surplus.length > 0 && this.#hasTooMany(tenure));
+    const hasMore = tenure.surplus.isInPass || (surplus.length > 0 && this.#hasTooMany(tenure));
     const next = hasMore ? 0 : (first[expired.length]?.until ?? Infinity);
     return Math.max(next, this.#dependencies.clock.reached() + LEADER_TIMES.purgePauseMs);
   }
@@ -151,17 +158,29 @@ export class Purger {
     return kept !== null && kept > this.#options.finalJobs * (1 + TOLERANCE);
   }
 
+  /** Returns the jobs that expire first, up to one more than a batch. Most rounds purge only a few. */
+  async #firstToExpire(now: number): Promise<readonly KeptJob[]> {
+    const { replica } = this.#dependencies;
+    const few = await replica.applier.read((store) => store.firstToExpire(FIRST_READ));
+    if (few.length < FIRST_READ || few.some(({ until }) => until > now)) return few;
+    return await replica.applier.read((store) => store.firstToExpire(this.#options.batch + 1));
+  }
+
   /** The next jobs above the limit. @param expired how many others are purged in the same batch */
   async #surplus(tenure: Tenure, expired: number): Promise<readonly KeptJob[]> {
     const { finalJobs, batch } = this.#options;
+    const { surplus } = tenure;
     const kept = tenure.kept ?? 0;
     if (expired === batch) return [];
-    if (this.#hasTooMany(tenure))
-      tenure.surplus ??= await SurplusJobs.count(this.#dependencies.replica, kept, finalJobs);
-    const most = Math.min(batch, kept - finalJobs) - expired;
-    const jobs = (await tenure.surplus?.next(most)) ?? [];
-    if (expired + jobs.length < batch) tenure.surplus = null;
+    if (this.#hasTooMany(tenure) && !surplus.isInPass)
+      await surplus.beginPass(kept, this.#dependencies.clock.reached());
+    const jobs = await surplus.next(Math.min(batch, kept - finalJobs) - expired);
+    if (expired + jobs.length < batch) surplus.endPass();
     return jobs;
+  }
+
+  #newSurplus(): SurplusJobs {
+    return new SurplusJobs(this.#dependencies.replica, this.#options.finalJobs);
   }
 
   /** Final jobs are on disk only, so the command says what they had stored. */
@@ -176,50 +195,4 @@ export class Purger {
 
 function count(tenure: Tenure, change: 1 | -1): void {
   if (tenure.kept !== null) tenure.kept += change;
-}
-
-/**
- * One pass over the final jobs that finds those above the limit: of the projects that have most, the jobs whose retention
- * ends first.
- */
-class SurplusJobs {
-  readonly #applier: Pick<Applier, 'read'>;
-  readonly #surplus: Surplus;
-  #after: KeptJob | null = null;
-
-  /** Jobs that end during the count make it a little inexact. @param kept the number of final jobs */
-  static async count(
-    { state, applier }: PurgerDependencies['replica'],
-    kept: number,
-    limit: number,
-  ): Promise<SurplusJobs> {
-    const shares = new Shares();
-    for (const [project, jobs] of await applier.read((store) => store.countByProject())) {
-      shares.add(project, Math.max(0, jobs - state.holdings.liveJobs.of(project)));
-    }
-    shares.add(DEFAULT_NAME, Math.max(0, kept - shares.total));
-    return new SurplusJobs(applier, shares.surplus(limit));
-  }
-
-  private constructor(applier: Pick<Applier, 'read'>, surplus: Surplus) {
-    this.#applier = applier;
-    this.#surplus = surplus;
-  }
-
-  /** @returns fewer than `most` once the pass is over */
-  async next(most: number): Promise<readonly KeptJob[]> {
-    const found: KeptJob[] = [];
-    while (found.length < most && !this.#surplus.isRemoved) {
-      const jobs = await this.#applier.read((store) => store.firstToExpire(JOBS_PER_READ, this.#after));
-      if (jobs.length === 0) break;
-      const records = await this.#applier.read((store) => Promise.all(jobs.map(({ id }) => store.get('job', id))));
-      for (const [at, job] of jobs.entries()) {
-        if (found.length === most) break;
-        this.#after = job;
-        const project = records[at]?.plan.project;
-        if (project !== undefined && this.#surplus.take(project)) found.push(job);
-      }
-    }
-    return found;
-  }
 }

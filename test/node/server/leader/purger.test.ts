@@ -7,6 +7,7 @@ import type { JobId } from '../../../../src/base/ids.ts';
 import { type FinalJob, keptUntil } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import { noHoldings } from '../../../../src/state/tables/holdings.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import { jobId } from '../../../src/builders.ts';
 
@@ -19,8 +20,8 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-function final(n: number, retention: string): FinalJob {
-  const spec = { command: ['true'], retention };
+function final(n: number, retention: string, project = 'default'): FinalJob {
+  const spec = { command: ['true'], retention, project };
   return {
     id: jobId(n),
     state: 'failed',
@@ -32,23 +33,39 @@ function final(n: number, retention: string): FinalJob {
   } as unknown as FinalJob;
 }
 
+/** Jobs with the numbers that follow `after`. */
+function many(after: number, length: number, retention: string, project: string): FinalJob[] {
+  return Array.from({ length }, (_, n) => final(after + n + 1, retention, project));
+}
+
 /** A leader with these jobs in its database. It applies proposals immediately. */
 function setUp(options: { finalJobs?: number; batch?: number } = {}) {
   const jobs = new Map<JobId, FinalJob>();
   const proposed: number[][] = [];
   const commands: Command[] = [];
   let refusals = 0;
+  let reads = 0;
+  const countByProject = () =>
+    new Map(
+      Array.from(
+        Map.groupBy(jobs.values(), ({ plan }) => plan.project),
+        ([name, own]) => [name, own.length],
+      ),
+    );
   const store = {
     async firstToExpire(limit: number, after: KeptJob | null = null) {
       const kept = [...jobs.values()].map((job) => ({ id: job.id, index: job.index, until: keptUntil(job) }));
       return kept
-        .filter(({ until }) => until > (after?.until ?? 0))
-        .toSorted((a, b) => a.until - b.until)
+        .filter(({ until, index }) => after === null || (until - after.until || index - after.index) > 0)
+        .toSorted((a, b) => a.until - b.until || a.index - b.index)
         .slice(0, limit);
     },
-    countByProject: async () => new Map(),
+    countByProject: async () => countByProject(),
     countFinal: async () => jobs.size,
-    get: async (_: string, id: JobId) => jobs.get(id) ?? null,
+    async get(_: string, id: JobId) {
+      reads += 1;
+      return jobs.get(id) ?? null;
+    },
   } as unknown as StateStore;
   const propose = async (_: unknown, [command]: readonly Command[]) => {
     if (command?.kind !== 'purge') throw new Error('not what a purger proposes');
@@ -68,7 +85,7 @@ function setUp(options: { finalJobs?: number; batch?: number } = {}) {
   };
   const purger = new Purger(
     {
-      replica: { propose, applier, state: { cluster: { level: 2 } } as ClusterState },
+      replica: { propose, applier, state: { cluster: { level: 2 }, holdings: noHoldings() } as ClusterState },
       clock: { reached: () => Date.now() },
       logger: pino({ level: 'silent' }),
     },
@@ -79,6 +96,8 @@ function setUp(options: { finalJobs?: number; batch?: number } = {}) {
     purger,
     proposed,
     commands,
+    kept: () => Object.fromEntries(countByProject()),
+    reads: () => reads,
     hold: (...held: FinalJob[]) => {
       for (const job of held) jobs.set(job.id, job);
     },
@@ -142,6 +161,45 @@ describe('Purger', () => {
     end(final(9, '9d'));
     await vi.advanceTimersByTimeAsync(5_000);
     expect(proposed.slice(3)).toEqual([[6]]);
+  });
+
+  it('keeps the history of the largest project while others have many brief jobs', async () => {
+    const { purger, hold, kept } = setUp({ finalJobs: 100 });
+    hold(...many(0, 60, '30d', 'ci'));
+    // The history expires before the brief jobs do.
+    vi.setSystemTime(Date.now() + 29.5 * 24 * HOUR);
+    hold(...many(100, 4, '1h', 'quiet'), ...many(200, 40, '1d', 'a'), ...many(300, 30, '1d', 'b'));
+    purger.start();
+    await vi.advanceTimersByTimeAsync(5_000);
+    expect(kept()).toEqual({ ci: 60, quiet: 4, a: 18, b: 18 });
+  });
+
+  it('keeps the brief jobs of others while a project has too many lasting ones', async () => {
+    const { purger, hold, kept } = setUp({ finalJobs: 100 });
+    hold(...many(0, 30, '1d', 'builds'), ...many(100, 90, '365d', 'flood'));
+    purger.start();
+    await vi.advanceTimersByTimeAsync(5_000);
+    expect(kept()).toEqual({ builds: 30, flood: 70 });
+  });
+
+  it('does not read the jobs of other projects again while a flood continues', async () => {
+    const { purger, hold, end, kept, reads } = setUp({ finalJobs: 3000, batch: 1000 });
+    hold(...many(0, 1200, '2d', 'other'), ...many(2000, 2000, '7d', 'flood'));
+    purger.start();
+    await vi.advanceTimersByTimeAsync(5_000);
+    const before = reads();
+    for (const job of many(5000, 200, '7d', 'flood')) end(job);
+    await vi.advanceTimersByTimeAsync(5_000);
+    expect(kept()).toEqual({ other: 1200, flood: 1800 });
+    expect(reads() - before).toBeLessThan(600);
+  });
+
+  it('keeps up with more expired jobs than it reads at first', async () => {
+    const { purger, proposed, hold } = setUp({ batch: 100 });
+    hold(...many(0, 150, '1s', 'a'));
+    purger.start();
+    await vi.advanceTimersByTimeAsync(5_000);
+    expect(proposed.map(({ length }) => length)).toEqual([100, 50]);
   });
 
   it('supports waits longer than the limit of a timer', async () => {
