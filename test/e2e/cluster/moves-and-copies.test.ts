@@ -63,10 +63,10 @@ describe('a cluster whose members all get new addresses', () => {
     await Promise.all(nodes.map((node) => node.stop()));
     const ports = await Promise.all(nodes.map(async () => ({ http: await freePort(), p2p: await freePort() })));
     const addressOf = (at: number, service: 'http' | 'p2p'): string => `127.0.0.${11 + at}:${ports[at]?.[service]}`;
-    const flagsOf = (at: number): string[] => [
-      ...['--http', addressOf(at, 'http'), '--p2p', addressOf(at, 'p2p')],
-      ...['--label', `host=node-${at + 1}`, ...FLAGS],
-    ];
+    const flagsOf = (at: number): string[] => {
+      const listen = ['--http', addressOf(at, 'http'), '--p2p', addressOf(at, 'p2p')];
+      return [...listen, '--label', `host=node-${at + 1}`, ...FLAGS];
+    };
 
     await cluster().node(0).launch('up', flagsOf(0));
     const env = { QUORATE_URL: `http://${addressOf(0, 'http')}`, QUORATE_TOKEN: await cluster().adminToken() };
