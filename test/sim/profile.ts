@@ -84,7 +84,9 @@ export function profileOf(chance: Chance): Profile {
       proposalDeadlineMs: chance.pick([2_000, 6_000]),
       readDeadlineMs: chance.pick([1_000, 4_000]),
       forwardTimeoutMs: chance.pick([300, 2_000]),
+      snapshotStallMs: 15_000,
       snapshotTimeoutMs: 15_000,
+      snapshotCatchUpMs: 500,
     },
   };
 }

@@ -9,7 +9,7 @@ export interface CompactorParts {
   readonly loop: Pick<RaftLoop, 'core' | 'restoring' | 'step'>;
   readonly applier: Pick<Applier, 'applied' | 'store' | 'flush'>;
   readonly log: Pick<LogStore, 'compact'>;
-  readonly snapshots: Pick<SnapshotTransfer, 'underWay'>;
+  readonly snapshots: Pick<SnapshotTransfer, 'underWay' | 'isCatchingUp'>;
   readonly fatal: (error: unknown) => void;
 }
 
@@ -66,21 +66,25 @@ export class Compactor {
   }
 
   #cut(durable: Index): Index {
-    const { core } = this.#dependencies.loop;
-    const { compactBytes, keptEntries, heldEntries, heldBytes } = this.#limits;
+    const { loop, snapshots } = this.#dependencies;
+    const { core } = loop;
+    const { compactBytes, keptEntries, heldEntries, heldBytes, heldForSnapshot } = this.#limits;
     const usual = durable - (core.logBytes > compactBytes ? Math.floor(keptEntries / 10) : keptEntries);
-    const mayHold = core.logBytes <= heldBytes && durable - core.firstIndex <= heldEntries;
+    const factor = core.progress().some(({ peer }) => snapshots.isCatchingUp(peer)) ? heldForSnapshot : 1;
+    const mayHold = core.logBytes <= heldBytes * factor && durable - core.firstIndex <= heldEntries * factor;
     return mayHold ? Math.min(usual, this.#leastHeld()) : usual;
   }
 
   /**
    * Every active follower has the log up to this index, or will have it with the snapshot that is being sent to it.
+   * A follower that catches up counts even while it is silent, or one pause of its process would waste the transfer.
    */
   #leastHeld(): Index {
     const { loop, snapshots } = this.#dependencies;
     let least = Number.POSITIVE_INFINITY;
-    for (const { matchIndex, state, recentActive } of loop.core.progress()) {
-      if (recentActive) least = Math.min(least, state === 'snapshot' ? (snapshots.underWay ?? least) : matchIndex);
+    for (const { peer, matchIndex, state, recentActive } of loop.core.progress()) {
+      if (!recentActive && !snapshots.isCatchingUp(peer)) continue;
+      least = Math.min(least, state === 'snapshot' ? (snapshots.underWay ?? least) : matchIndex);
     }
     return least;
   }

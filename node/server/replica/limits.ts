@@ -24,6 +24,8 @@ export const REPLICA_LIMITS = {
   /** The log may grow to this size while an active follower lacks older entries. */
   heldEntries: 100_000,
   heldBytes: 256 * 1024 * 1024,
+  /** Both are this many times larger while a follower fetches a snapshot and catches up, which can take many minutes. */
+  heldForSnapshot: 4,
 } as const;
 
 export const REPLICA_TIMES = {
@@ -44,7 +46,12 @@ export const REPLICA_TIMES = {
   forwardTimeoutMs: 5_000,
   /** Pause between attempts while no leader is known or after the leader refused. */
   retryPauseMs: 20,
-  snapshotTimeoutMs: 30 * 60 * 1000,
+  /** A follower gives up a snapshot when nothing has arrived for this long. */
+  snapshotStallMs: 5 * 60_000,
+  /** The leader waits this long for the follower to report the end of the transfer. */
+  snapshotTimeoutMs: 12 * 60 * 60_000,
+  /** After a snapshot, the log is kept for the follower for as long as the transfer took, and at least this long. */
+  snapshotCatchUpMs: 10_000,
   /** A follower that could not fetch a snapshot is asked again after this time. It doubles with each failure. */
   snapshotRetryMs: 250,
   snapshotRetryMaxMs: 30_000,

@@ -12,7 +12,10 @@ import type { ReplicaTimes } from './limits.ts';
 import type { RaftLoop } from './raft-loop.ts';
 import type { Runtime } from './runtime.ts';
 
-type SnapshotTimes = Pick<ReplicaTimes, 'snapshotTimeoutMs' | 'snapshotRetryMs' | 'snapshotRetryMaxMs'>;
+type SnapshotTimes = Pick<
+  ReplicaTimes,
+  'snapshotStallMs' | 'snapshotTimeoutMs' | 'snapshotCatchUpMs' | 'snapshotRetryMs' | 'snapshotRetryMaxMs'
+>;
 
 export interface SnapshotTransferParts {
   readonly self: NodeId;
@@ -38,6 +41,8 @@ export class SnapshotTransfer {
   #inFlight: Index | null = null;
   /** How often in a row each follower could not fetch a snapshot. */
   readonly #failures = new Map<NodeId, number>();
+  /** Until when each follower that was offered a snapshot may need the entries after it, by the monotonic clock. */
+  readonly #catchesUpUntil = new Map<NodeId, number>();
 
   constructor(dependencies: SnapshotTransferParts, times: SnapshotTimes) {
     this.#dependencies = dependencies;
@@ -49,20 +54,39 @@ export class SnapshotTransfer {
     return this.#inFlight;
   }
 
+  /** On the leader: whether the follower is fetching a snapshot, or may still lack the entries written meanwhile. */
+  isCatchingUp(follower: NodeId): boolean {
+    if (this.#dependencies.runtime.now() < (this.#catchesUpUntil.get(follower) ?? Number.NEGATIVE_INFINITY))
+      return true;
+    this.#catchesUpUntil.delete(follower);
+    return false;
+  }
+
   /**
    * On the leader: asks a follower to fetch a snapshot and reports the result to the core, which asks again after a
    * failure. A failure is therefore reported with backoff: a follower that cannot store the snapshot now, for example
    * because its disk is full, is unlikely to store the next one.
    */
   async offer(to: NodeId, term: Term): Promise<void> {
-    const { network, loop, logger } = this.#dependencies;
+    const { network, loop, logger, runtime } = this.#dependencies;
+    if (this.isCatchingUp(to)) {
+      logger.warn(
+        { peer: to },
+        'a follower needs another snapshot: the log has grown too much since its last one began',
+      );
+    }
+    const began = runtime.now();
+    this.#catchesUpUntil.set(to, Number.POSITIVE_INFINITY);
     let result: 'delivered' | 'failed' = 'delivered';
     this.#offers += 1;
     try {
       const request = CONTROL.encode({ kind: 'fetchSnapshot', term });
       await network.request(to, 'control', request, { timeoutMs: this.#times.snapshotTimeoutMs });
       this.#failures.delete(to);
+      const now = runtime.now();
+      this.#catchesUpUntil.set(to, now + Math.max(now - began, this.#times.snapshotCatchUpMs));
     } catch (error) {
+      this.#catchesUpUntil.delete(to);
       logger.warn({ peer: to, err: error }, 'a follower could not fetch the snapshot');
       result = 'failed';
       // Once it is back, it gets the snapshot at once.
@@ -102,19 +126,32 @@ export class SnapshotTransfer {
     if (this.#fetching) throw new Fault('overloaded', 'this node is already fetching a snapshot');
     if (this.#dependencies.loop.restoring !== null) throw new Fault('overloaded', 'a snapshot is being installed');
     this.#fetching = true;
-    const abort = new AbortController();
-    const timer = this.#dependencies.runtime.after(this.#times.snapshotTimeoutMs, () => abort.abort());
     try {
-      await this.#fetch(from, term, abort.signal);
+      await this.#fetch(from, term);
     } finally {
-      timer.stop();
       this.#fetching = false;
     }
   }
 
-  async #fetch(from: NodeId, term: Term, signal: AbortSignal): Promise<void> {
-    const stream = this.#dependencies.network.open(from, OPEN.encode({ kind: 'snapshot' }), signal);
-    const chunks = stream[Symbol.asyncIterator]();
+  /** A large state takes as long as it needs, so only the wait for each chunk is limited. */
+  async *#read(from: NodeId): AsyncGenerator<Uint8Array, void> {
+    const { network, runtime } = this.#dependencies;
+    const abort = new AbortController();
+    const giveUp = (): void => abort.abort(new Fault('timedOut', 'the leader sends no more of the snapshot'));
+    let timer = runtime.after(this.#times.snapshotStallMs, giveUp);
+    try {
+      for await (const chunk of network.open(from, OPEN.encode({ kind: 'snapshot' }), abort.signal)) {
+        timer.stop();
+        timer = runtime.after(this.#times.snapshotStallMs, giveUp);
+        yield chunk;
+      }
+    } finally {
+      timer.stop();
+    }
+  }
+
+  async #fetch(from: NodeId, term: Term): Promise<void> {
+    const chunks = this.#read(from);
     try {
       const first = await chunks.next();
       if (first.done === true) throw new Fault('corrupt', 'the snapshot has no header');
@@ -123,7 +160,7 @@ export class SnapshotTransfer {
       await this.#offerToCore(from, term, meta, snapshot);
     } finally {
       // Closes the stream; otherwise the leader would keep a view of its database open for it.
-      await chunks.return?.();
+      await chunks.return();
     }
   }
 

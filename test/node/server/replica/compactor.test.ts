@@ -10,7 +10,7 @@ const FAILURE = new Fault('diskFull', 'the disk is full');
 function setUp() {
   const reported: unknown[] = [];
   const peers: Partial<PeerProgress>[] = [];
-  const snapshots = { underWay: null as number | null };
+  const snapshots = { underWay: null as number | null, isCatchingUp: (): boolean => false };
   const loop = {
     core: {
       firstIndex: 1,
@@ -80,6 +80,23 @@ describe('Compactor', () => {
       { kind: 'compact', index: REPLICA_LIMITS.heldEntries + 2 - REPLICA_LIMITS.keptEntries },
       { kind: 'compact', index: shorter },
     ]);
+  });
+
+  it('keeps a longer log for a follower that fetches a snapshot, even while it is silent, but within a limit', async () => {
+    const { compactor, applier, peers, snapshots, reported } = setUp();
+    const { heldEntries, heldForSnapshot, keptEntries } = REPLICA_LIMITS;
+    peers.push({ matchIndex: 0, state: 'snapshot', recentActive: false });
+    snapshots.underWay = 0;
+    snapshots.isCatchingUp = () => true;
+    applier.applied = heldEntries * heldForSnapshot;
+    compactor.consider();
+    await compactor.settled();
+    expect(reported).toEqual([]);
+
+    applier.applied += 2;
+    compactor.consider();
+    await compactor.settled();
+    expect(reported).toEqual([{ kind: 'compact', index: applier.applied - keptEntries }]);
   });
 
   it('reports a failure instead of leaving a promise rejected', async () => {

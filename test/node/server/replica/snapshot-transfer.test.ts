@@ -1,10 +1,11 @@
 import { pino } from 'pino';
-import { expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { encodeVersioned } from '../../../../node/platform/messages/member-protocol.ts';
 import { SNAPSHOT_META } from '../../../../node/server/replica/control-messages.ts';
 import { REPLICA_TIMES } from '../../../../node/server/replica/limits.ts';
 import { SYSTEM_RUNTIME } from '../../../../node/server/replica/runtime.ts';
 import { SnapshotTransfer, type SnapshotTransferParts } from '../../../../node/server/replica/snapshot-transfer.ts';
+import { sleep } from '../../../../src/async/sleep.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { meta } from '../storage/log-builders.ts';
@@ -69,6 +70,7 @@ it('a follower that cannot store a snapshot is asked with backoff until it has s
     },
     logger: pino({ level: 'silent' }),
     runtime: {
+      now: () => 0,
       after(ms: number, action: () => void) {
         pauses.push(ms);
         action();
@@ -88,4 +90,58 @@ it('a follower that cannot store a snapshot is asked with backoff until it has s
   await transfer.offer(LEADER, 1);
   expect(pauses.at(-1)).toBe(250);
   expect(stepped.at(-2)).toMatchObject({ kind: 'snapshotResult', result: 'delivered' });
+});
+
+describe('a snapshot that takes hours', () => {
+  const HOUR_MS = 60 * 60_000;
+
+  function transferWith(parts: object): SnapshotTransfer {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const loop = { restoring: null, step() {} };
+    const all = { logger: pino({ level: 'silent' }), runtime: SYSTEM_RUNTIME, loop, ...parts };
+    return new SnapshotTransfer(all as unknown as SnapshotTransferParts, REPLICA_TIMES);
+  }
+
+  /** Fetches 100 chunks that arrive at this interval. */
+  async function fetchWithPauses(pauseMs: number): Promise<unknown> {
+    const network = {
+      async *open(_from: NodeId, _body: Uint8Array, signal: AbortSignal) {
+        yield SNAPSHOT_META.encode(meta(5));
+        for (let chunk = 0; chunk < 100; chunk += 1) {
+          await sleep(pauseMs, { signal });
+          yield Buffer.from('rows');
+        }
+      },
+    };
+    const inbox = {
+      async receive(chunks: AsyncIterable<Uint8Array>) {
+        await Array.fromAsync(chunks);
+        return { applied: 5, async discard() {} };
+      },
+    };
+    const fetching = transferWith({ network, inbox }).fetch(LEADER, 1);
+    const result = fetching.then(() => 'fetched').catch((error: unknown) => error);
+    await vi.runAllTimersAsync();
+    return await result;
+  }
+
+  it('is fetched while its chunks keep arriving', async () => {
+    expect(await fetchWithPauses(REPLICA_TIMES.snapshotStallMs - 1)).toBe('fetched');
+  });
+
+  it('is given up when they stop', async () => {
+    expect(await fetchWithPauses(REPLICA_TIMES.snapshotStallMs + 1)).toMatchObject({ code: 'timedOut' });
+  });
+
+  it('leaves its follower as long again to catch up', async () => {
+    const follower = 'follower' as NodeId;
+    const transfer = transferWith({ network: { request: () => sleep(HOUR_MS) } });
+    void transfer.offer(follower, 1);
+    expect(transfer.isCatchingUp(follower)).toBe(true);
+    await vi.advanceTimersByTimeAsync(2 * HOUR_MS - 1);
+    expect(transfer.isCatchingUp(follower)).toBe(true);
+    await vi.advanceTimersByTimeAsync(1);
+    expect(transfer.isCatchingUp(follower)).toBe(false);
+  });
 });
