@@ -12,15 +12,13 @@ import type { TestCluster } from '../support/nodes/cluster.ts';
 import type { NodeProcess } from '../support/nodes/node-process.ts';
 import { formatNumber } from './support/figures.ts';
 import { withCluster } from './support/measured-cluster.ts';
-import { quantileOf } from './support/statistics.ts';
 import type { BenchRun, Table } from './support/table.ts';
 import { WatchedFigures } from './support/watched-figures.ts';
+import { whileSubmitting } from './support/while-submitting.ts';
 
 const MIB = 1024 * 1024;
 const SIZE_MIB = 1024;
 const IDLE_MS = 3000;
-const PAUSE_MS = 5;
-const WAITING = { command: ['true'], notBefore: '2099-01-01T00:00:00Z' };
 
 /**
  * A file put and read through HTTP at three nodes of one machine, each blob on two of them; beside the hash and the disk
@@ -83,26 +81,6 @@ async function perSecond(bytes: number, work: () => Promise<unknown>): Promise<n
   const began = performance.now();
   await work();
   return bytes / 1e6 / ((performance.now() - began) / 1000);
-}
-
-/** Adds what one client that submits there meets meanwhile. */
-async function whileSubmitting(
-  { api }: NodeProcess,
-  work: () => Promise<Readonly<Record<string, number>>>,
-): Promise<Readonly<Record<string, number>>> {
-  const latencies: number[] = [];
-  let isOver = false;
-  const submitting = (async () => {
-    while (!isOver) {
-      const sentAt = performance.now();
-      await api.submit(WAITING);
-      latencies.push(performance.now() - sentAt);
-      await sleep(PAUSE_MS);
-    }
-  })();
-  const result = await work().finally(() => (isOver = true));
-  await submitting;
-  return { ...result, p50: quantileOf(latencies, 0.5), p99: quantileOf(latencies, 0.99) };
 }
 
 async function writeFile(path: string, bytes: number, seed: number): Promise<void> {

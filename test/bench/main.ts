@@ -15,6 +15,7 @@ import { memory } from './memory.ts';
 import { million } from './million.ts';
 import { pipelines } from './pipelines.ts';
 import { remoteExecution } from './remote-execution.ts';
+import { repair } from './repair.ts';
 import { restart } from './restart.ts';
 import { scheduling } from './scheduling.ts';
 import { smallStores } from './small-stores/small-stores.ts';
@@ -54,6 +55,7 @@ const TABLES: readonly Table[] = [
   memory,
   million,
   blobs,
+  repair,
   followers,
   pipelines,
   consolePages,

@@ -168,8 +168,9 @@ export const BLOB_LIMITS = {
   repairsAtOnce: 2,
   repairBatchesAtOnce: 8,
   repairBytesPerSecond: 32 * MIB,
-  /** A repair copy waits at most this long for client puts and reads to finish. */
-  repairYieldMs: 2000,
+  /** A repair copy that met client puts or reads is followed by a pause of this many times its duration, up to a limit. */
+  repairYieldFactor: 2,
+  repairYieldMs: 10_000,
   /** Blobs whose holders are queried together. */
   reviewBatch: 512,
   reviewEveryMs: 10 * 60_000,
