@@ -117,7 +117,7 @@ export const BLOB_LIMITS = {
   checkedFiles: 256,
 
   /** Maximum action results on one node, and their size, which is not part of the space for blobs. */
-  results: 1_000_000,
+  results: 4_000_000,
   resultBytes: 2048 * MIB,
   /** Each result is on this many members, which in most clusters are all. */
   resultCopies: 5,
