@@ -20,6 +20,12 @@ export interface Candidate {
   readonly alias?: string | null | undefined;
 }
 
+interface ListQuery {
+  readonly limit: number;
+  readonly search: string | undefined;
+  readonly cursor?: string;
+}
+
 /** A search for jobs ends when it has found more. */
 export const CANDIDATES_SHOWN = 5;
 const HIGHEST_ID = 'ffffffff-ffff-ffff-ffff-ffffffffffff';
@@ -38,7 +44,7 @@ export async function findObjects(
     name === text || alias === text || endsId(id, text) || (FOUND_BY_PREFIX.has(kind) && beginsId(id, text));
   const found = new Map<string, Candidate>();
   const nameless: Candidate[] = [];
-  for await (const one of kind === 'job' ? likelyJobs(client, text, call) : listObjects(client, kind, call)) {
+  for await (const one of kind === 'job' ? likelyJobs(client, text, call) : likelyObjects(client, kind, text, call)) {
     if (matches(one)) found.set(`${one.id} ${one.project}`, one);
     else if (kind === 'member' && one.name === null && one.state !== 'alive') nameless.push(one);
     if (kind === 'job' && found.size > CANDIDATES_SHOWN) break;
@@ -65,15 +71,20 @@ export async function findNumbered(
   }
 }
 
-/** All objects of a kind; newest first, except machines and tokens. @param limit the size of a page */
+/**
+ * All objects of a kind; newest first, except machines and tokens.
+ * @param limit the size of a page
+ * @param search narrows the lists of groups, pipelines, test runs and builds
+ */
 export async function* listObjects(
   client: QuorateClient,
   kind: ObjectKind,
   call: CallOptions,
   limit: number = LIMITS.listMax,
+  search?: string,
 ): AsyncGenerator<Candidate, void> {
-  async function* all<Item>(list: (query: { limit: number; cursor?: string }) => Promise<Page<Item>>) {
-    for (let page = await list({ limit }); ; page = await list({ limit, cursor: page.nextCursor })) {
+  async function* all<Item>(list: (query: ListQuery) => Promise<Page<Item>>) {
+    for (let page = await list({ limit, search }); ; page = await list({ limit, search, cursor: page.nextCursor })) {
       yield* page.items;
       if (page.nextCursor === null) return;
     }
@@ -123,6 +134,22 @@ export async function readMachineNames(
 export function noneIfUnlisted(error: unknown): readonly never[] {
   if (error instanceof ApiError && [403, 404].includes(error.problem.status)) return [];
   throw error;
+}
+
+/** A month of history has hundreds of pages, so the node selects the matches if it can. */
+async function* likelyObjects(
+  client: QuorateClient,
+  kind: ObjectKind,
+  text: string,
+  call: CallOptions,
+): AsyncGenerator<Candidate, void> {
+  try {
+    return yield* listObjects(client, kind, call, LIMITS.listMax, text);
+  } catch (error) {
+    // Nodes before version 0.5 cannot search these lists.
+    if (!(error instanceof ApiError && error.problem.status === 400)) throw error;
+  }
+  yield* listObjects(client, kind, call);
 }
 
 /** There are too many jobs to list, so the node selects a superset of the matches. */
