@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { jobOfPrincipal } from '../../../src/access/auth.ts';
 import { retry } from '../../../src/async/retry.ts';
@@ -21,6 +22,8 @@ import {
 } from './storage-claims.ts';
 
 const RETRY_MS = 500;
+/** Names that are counted before other work of this thread continues, such as consensus. */
+const NAMES_PER_TURN = 2000;
 
 export interface NeedFeedDependencies extends Pick<PipelineNeedsDependencies, 'jobsOfGroup'> {
   readonly replica: {
@@ -56,13 +59,15 @@ export class NeedFeed {
   readonly #schedules = new Map<string, Schedule>();
   /** What proposals need that are not applied yet. */
   readonly #held = new Set<readonly Need[]>();
-  readonly #reported = Promise.withResolvers<void>();
+  #reported = Promise.withResolvers<void>();
   readonly #awaited = new Map<JobId, Awaited>();
   /** Jobs that were final before others depended on them. Their outputs are in the database. */
   readonly #unknown = new Set<JobId>();
   /** `waiting`: the state may be older than what was acknowledged. */
   #state: 'waiting' | 'counting' | 'reporting' = 'waiting';
   #reportedFor = { exempt: 'none' as StorageLimits['exempt'], providers: 0 };
+  /** The names of the state that are still to be counted. Null: there are none. */
+  #uncounted: MapIterator<[string, ContentName]> | null = null;
   #finding = false;
   #stopped = false;
 
@@ -156,14 +161,27 @@ export class NeedFeed {
     for (const part of [this.#needed, this.#names, this.#schedules, this.#awaited, this.#unknown]) part.clear();
     this.#pipelines.clear();
     this.#images.clear();
+    if (this.#state === 'reporting' && !this.#stopped) this.#reported = Promise.withResolvers();
     this.#state = 'counting';
     const { jobs, names, schedules, pipelines } = this.#dependencies.replica.state;
+    this.#uncounted = names.entries();
     for (const job of jobs.values()) this.#enter(job);
-    for (const [key, name] of names) this.#onName(key, name);
     for (const [key, schedule] of schedules) this.#onSchedule(key, schedule);
     for (const id of pipelines.keys()) this.#pipelines.pipelineChanged(id);
     for (const held of this.#held) this.#add(held);
     this.#reportLimits();
+    void this.#countNames(this.#uncounted);
+  }
+
+  /** A month of history takes seconds. Names may change meanwhile, because one that is seen twice counts once. */
+  async #countNames(names: MapIterator<[string, ContentName]>): Promise<void> {
+    let counted = 0;
+    for (const [key, name] of names) {
+      this.#onName(key, name);
+      if ((counted += 1) % NAMES_PER_TURN === 0) await nextTurn();
+      if (this.#stopped || this.#uncounted !== names) return;
+    }
+    this.#uncounted = null;
     this.#report();
   }
 
@@ -267,7 +285,7 @@ export class NeedFeed {
   #report(): void {
     if (this.#unknown.size > 0) void this.#findUnknown();
     if (this.#state === 'counting') {
-      if (this.#unknown.size > 0 || !this.#pipelines.isLoaded) return;
+      if (this.#uncounted !== null || this.#unknown.size > 0 || !this.#pipelines.isLoaded) return;
       this.#state = 'reporting';
       this.#dependencies.blobs.need(this.#needed.takeAll());
       this.#reported.resolve();

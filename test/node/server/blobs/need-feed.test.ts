@@ -129,6 +129,19 @@ describe('the trees that are needed', () => {
     expect(followed.trees).toEqual(new Set());
   });
 
+  it('are reported only once all names are counted, with the changes that were made meanwhile', async () => {
+    const followed = new FollowedFeed();
+    const named = (digest: string) => ({ space: 's', project: 'p', name: digest, digest, content: 'tree', parts: [] });
+    const digests = Array.from({ length: 7000 }, (_, n) => `sha256:${n}`);
+    for (const digest of digests) followed.names.set(digest, named(digest) as never);
+    await followed.feed.start();
+    await followed.name('sha256:0', null);
+    await followed.name('sha256:6999', named('sha256:new') as never);
+    await followed.feed.ready();
+    expect(followed.trees).toEqual(new Set([...digests.slice(1, -1), 'sha256:new']));
+    expect(followed.updates).toBe(1);
+  });
+
   it('include the inputs of schedules', async () => {
     const followed = new FollowedFeed();
     const withInputs = (digit: string) => ({ spec: { inputs: { rootDigest: tree(digit) } } }) as never;
