@@ -8,7 +8,6 @@ import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import type { WorkerCredentials } from '../identity/worker-credentials.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
-import type { WorkerAttempts } from './worker-attempts.ts';
 
 /** How long a worker that is not lost yet has to reconnect, before its credential goes to another place. */
 const RETURN_MS = 15_000;
@@ -18,7 +17,7 @@ const WARNING_MS = 60 * 60 * 1000;
 export interface WorkerPlacesDependencies {
   readonly replica: Pick<Replica, 'state' | 'propose'>;
   readonly credentials: Pick<WorkerCredentials, 'catchUp'>;
-  readonly sessions: Pick<WorkerAttempts, 'livePlaces'>;
+  readonly sessions: { livePlaces(worker: NodeId): Promise<readonly string[]> };
   readonly warnings: Pick<NodeWarnings, 'set'>;
   /** A monotonic clock in milliseconds. */
   readonly now: () => number;

@@ -11,7 +11,7 @@ import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout
 import { roomNow } from '../../platform/fs/disk-room.ts';
 import { NodeWarnings } from '../../platform/node-warnings.ts';
 import { readProcessLimits } from '../../runner/cgroups/process-limits.ts';
-import { disownCopiedRunner } from '../../runner/folders/copied-runner-folder.ts';
+import { disownCopiedRunner } from '../../runner/attempts/copied-runner-folder.ts';
 import type { RunnerHost } from '../attempts/runner-host.ts';
 import type { Control } from '../control/control.ts';
 import { ExecHere, relayExec } from '../exec/exec-here.ts';

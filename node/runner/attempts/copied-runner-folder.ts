@@ -6,8 +6,8 @@ import {
   runnerLayout,
 } from '../../platform/attempts/attempt-layout.ts';
 import { forgetGroups } from '../cgroups/left-groups.ts';
+import { readRunnerFile } from '../folders/runner-file.ts';
 import { isAlive } from '../processes/process-identity.ts';
-import { readRunnerFile } from './runner-file.ts';
 
 /**
  * A copy of a data folder on the machine of its original names the original's runner process, jobs and control groups.

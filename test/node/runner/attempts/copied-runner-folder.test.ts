@@ -4,7 +4,7 @@ import { cpSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { attemptLayout, runnerLayout } from '../../../../node/platform/attempts/attempt-layout.ts';
-import { disownCopiedRunner } from '../../../../node/runner/folders/copied-runner-folder.ts';
+import { disownCopiedRunner } from '../../../../node/runner/attempts/copied-runner-folder.ts';
 import { identifyProcess } from '../../../../node/runner/processes/process-identity.ts';
 import { jobId } from '../../../src/builders.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
