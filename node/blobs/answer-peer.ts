@@ -37,7 +37,7 @@ export interface PeerAnswersDependencies {
   /** Opens the table for the first request for a result. */
   readonly results: () => Promise<ResultTable>;
   readonly partUploads: Pick<PartUploads, 'append'>;
-  readonly mirror: Pick<Mirror, 'fetch' | 'openHere'>;
+  readonly mirror: Pick<Mirror, 'fetchForMember' | 'openHere'>;
 }
 
 /**
@@ -81,8 +81,8 @@ export class PeerAnswers {
         yield* this.#take(from, request);
         return;
       case 'mirror': {
-        const { repository, content: kind, name } = request;
-        yield* this.#progressOf(this.#dependencies.mirror.fetch({ repository, kind, name }));
+        const { repository, content: kind, name, project } = request;
+        yield* this.#progressOf(this.#dependencies.mirror.fetchForMember({ repository, kind, name }, project));
         yield COPY_PROGRESS.encode({ state: 'durable' });
         return;
       }

@@ -4,7 +4,6 @@ import { withTimeout } from '../../src/async/with-timeout.ts';
 import { Fault, Rejection } from '../../src/base/errors.ts';
 import { levelHas } from '../../src/base/features.ts';
 import type { NodeId } from '../../src/base/ids.ts';
-import { LIMITS } from '../../src/base/limits.ts';
 import { type BlobName, type Digest, formatName, type WantedBlob } from '../../src/content/cas/digest.ts';
 import type { MirroredRepository } from '../../src/content/images/image-name.ts';
 import type { SpaceUsage } from '../../src/space/kinds.ts';
@@ -13,20 +12,21 @@ import type { KeptContent } from '../../src/state/admission/limit-uses.ts';
 import type { AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import type { NetworkKeys } from '../platform/libp2p/cluster-key.ts';
 import { gathered } from '../platform/threads/thread-streams.ts';
-import type {
-  Acknowledge,
-  BatchOptions,
-  BlobFigures,
-  BlobPart,
-  BlobStore,
-  BulkAddresses,
-  HandOver,
-  HeldBlob,
-  OpenBlob,
-  PartResult,
-  PutOptions,
-  PutResult,
-  Stored,
+import {
+  type Acknowledge,
+  type BatchOptions,
+  type BlobFigures,
+  type BlobPart,
+  type BlobStore,
+  type BulkAddresses,
+  type HandOver,
+  type HeldBlob,
+  NO_RETENTION,
+  type OpenBlob,
+  type PartResult,
+  type PutOptions,
+  type PutResult,
+  type Stored,
 } from './api/blob-store.ts';
 import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, TreePart } from './api/job-trees.ts';
 import type { Arrival, MirroredContent, MirroredRegistry, RegistryMirror } from './api/registry-mirror.ts';
@@ -51,7 +51,7 @@ import type { ReleaseNames } from './local/eviction.ts';
 import type { LocalStore } from './local/local-store.ts';
 import { checkDisk, openLocalStore } from './local/open-local-store.ts';
 import { Scrubber } from './local/scrubber.ts';
-import { type LogArchive, type LogArchives, storeLogs } from './log-archives.ts';
+import { type LogArchive, type LogArchives, type LogTerms, storeLogs } from './log-archives.ts';
 import { NeededBlobs } from './needed/needed-blobs.ts';
 import type { NeededChange, NeededSize, Precision } from './needed/needs.ts';
 import type { BulkHandlers } from './network/bulk-network.ts';
@@ -198,8 +198,8 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     return await this.#cluster.put(name, source, { ...options, size, keepUntil });
   }
 
-  async putAll(source: AsyncIterable<Uint8Array>): Promise<readonly string[]> {
-    return await putAll(source, (blobs) => this.putMany(blobs, { keepUntil: null }));
+  async putAll(source: AsyncIterable<Uint8Array>, project: string): Promise<readonly string[]> {
+    return await putAll(source, (blobs) => this.putMany(blobs, { keepUntil: NO_RETENTION, project }));
   }
 
   async putPart(part: BlobPart, source: AsyncIterable<Uint8Array>): Promise<PartResult> {
@@ -277,9 +277,13 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     return await this.#trees.checkDisk(removable);
   }
 
-  async storeLogs(folder: string, attempts: readonly AttemptKey[], project?: string): Promise<LogArchive> {
+  async storeLogs(
+    folder: string,
+    attempts: readonly AttemptKey[],
+    { project, retentionMs }: LogTerms,
+  ): Promise<LogArchive> {
     return await storeLogs(folder, attempts, (digest, bytes) => {
-      const keepUntil = Date.now() + LIMITS.retentionMs;
+      const keepUntil = Date.now() + retentionMs;
       return this.put(digest, bytes, { size: digest.size, keepUntil, project: logsAccount(project) });
     });
   }

@@ -15,11 +15,17 @@ export interface LogArchives {
    * Archives as many logs as fit into one blob, in the given order. A larger log is archived only when it is requested
    * alone.
    * @param folder the folder in which the runner keeps its attempts
-   * @param project that of all attempts, if it is known
    * @throws Fault `diskFull`, `diskFailed`; Rejection `hashMismatch` when a log is still being written; an Error when
    *   one cannot be read
    */
-  storeLogs(folder: string, attempts: readonly AttemptKey[], project?: string): Promise<LogArchive>;
+  storeLogs(folder: string, attempts: readonly AttemptKey[], terms: LogTerms): Promise<LogArchive>;
+}
+
+export interface LogTerms {
+  /** The project that the archive is charged to. Absent: its logs are of several projects. */
+  readonly project?: string;
+  /** How long the archive is kept. */
+  readonly retentionMs: number;
 }
 
 export interface LogArchive {

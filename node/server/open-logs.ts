@@ -46,7 +46,7 @@ export function openLogs(
     level: () => levelOf(replica.state),
     findJob: (id: JobId) => jobs.find(id),
     findLog: (id: JobId, attempt: number) => jobs.findLog(id, attempt),
-    projectOf: async ({ job }: AttemptKey) => (await jobs.find(job))?.plan.project,
+    ownerOf: async ({ job }: AttemptKey) => (await jobs.find(job))?.plan,
     canSucceed: (key: AttemptKey) => canSucceed(replica.state, key),
   };
 

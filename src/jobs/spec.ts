@@ -235,6 +235,11 @@ export const jobSpecSchema = z.strictObject({
   retention: duration(1000, LIMITS.retentionMaxMs)
     .optional()
     .describe('A duration from `1s` to `365d`: how long it is kept once it is final. Default: `7d`.'),
+  outputsRetention: duration(1000, LIMITS.retentionMaxMs)
+    .optional()
+    .describe(
+      'A duration: after this time its outputs are the first to give way when space runs out. Default and maximum: its `retention`.',
+    ),
 });
 
 export type JobSpec = z.infer<typeof jobSpecSchema>;

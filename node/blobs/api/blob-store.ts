@@ -19,6 +19,12 @@ export interface PutOptions {
   readonly onWritten?: (file: WrittenFile) => void;
 }
 
+/**
+ * A `keepUntil` in the past. Like null, it makes a blob a part of the build cache. The put does not count among the
+ * unfinished uploads of its project, so it suits bytes that no client can delay.
+ */
+export const NO_RETENTION = 0;
+
 export type BatchOptions = Pick<PutOptions, 'keepUntil' | 'project' | 'acknowledge'>;
 
 export interface WrittenFile {
@@ -57,10 +63,11 @@ export interface BlobStore {
   put(name: BlobName, source: AsyncIterable<Uint8Array>, options?: PutRequest): Promise<PutResult>;
   /**
    * Accepts a sequence of small blobs, each preceded by its length (`put-all.ts`), once all are durable.
+   * @param project that they are charged to
    * @returns their names in order, as `sha256:…`
    * @throws as `putAll`
    */
-  putAll(source: AsyncIterable<Uint8Array>): Promise<readonly string[]>;
+  putAll(source: AsyncIterable<Uint8Array>, project: string): Promise<readonly string[]>;
   /**
    * Adds bytes to an upload on any member, which becomes a blob as with `put` once it is complete. It is safe to repeat.
    * If the upload is unknown or its member is unreachable, an empty one begins on this node.

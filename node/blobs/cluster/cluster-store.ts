@@ -163,7 +163,8 @@ export class ClusterStore {
       return name.size !== undefined && name.size <= shortBytes ? 'small' : 'large';
     });
     const copy = async ({ name }: Counted): Promise<void> => {
-      await this.replicate(name, () => this.#bringHere(name), { keepUntil: null, acknowledge });
+      const project = await this.#accountOf(name);
+      await this.replicate(name, () => this.#bringHere(name), { keepUntil: null, project, acknowledge });
     };
     await forEachAtOnce(small, smallCopiesAtOnce, copy);
     await forEachAtOnce(large, fetchesAtOnce, copy);
@@ -202,6 +203,12 @@ export class ClusterStore {
     await Promise.race([enough.promise, Promise.allSettled(asking)]);
     durability.expectCopies(1 + answers, []);
     return open.filter(isLacking);
+  }
+
+  async #accountOf(name: BlobName): Promise<string | undefined> {
+    const { index } = this.#dependencies.local;
+    const row = await index.row(name);
+    return row === null ? undefined : await index.accountOf(name, row);
   }
 
   async #bringHere(name: BlobName): Promise<Stored> {

@@ -332,8 +332,7 @@ export class Repair {
 
   async #keepingOf({ name, lastUse }: IndexedBlob): Promise<Copy['keeping']> {
     const { local, now } = this.#dependencies;
-    if (lastUse <= now()) return { keepUntil: null };
-    return { keepUntil: lastUse, project: await local.index.accountOf(name, { lastUse }) };
+    return { keepUntil: lastUse > now() ? lastUse : null, project: await local.index.accountOf(name, { lastUse }) };
   }
 
   #isSmall({ blob }: Copy): boolean {

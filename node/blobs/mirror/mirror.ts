@@ -11,7 +11,7 @@ import { rankHolders } from '../../../src/content/cas/placement.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import type { OpenBlob, WrittenFile } from '../api/blob-store.ts';
+import { NO_RETENTION, type OpenBlob, type WrittenFile } from '../api/blob-store.ts';
 import type { Arrival, MirroredContent, MirroredRegistry, RegistryMirror } from '../api/registry-mirror.ts';
 import { type ByteRange, readFile, WHOLE } from '../bytes/blob-bytes.ts';
 import type { Disk } from '../bytes/disk.ts';
@@ -141,7 +141,7 @@ export class Mirror implements RegistryMirror {
     for (const id of this.#membersFor(content)) {
       onFetcher(id);
       try {
-        return await (id === self ? this.fetch(content, project) : peers.mirror(id, content));
+        return await (id === self ? this.#fetchOnce(content, project) : peers.mirror(id, content, project));
       } catch (error) {
         if (isRegistryResponse(error)) throw error;
         if (id === self) {
@@ -155,26 +155,35 @@ export class Mirror implements RegistryMirror {
     }
     if (ownFailure !== null) throw ownFailure;
     onFetcher(self);
-    await this.fetch(content, project);
+    await this.#fetchOnce(content, project);
   }
 
-  /** Fetches content to this node, once for all that wait for it. @throws as `provide` */
-  async fetch(content: MirroredContent, project = OTHER_MEMBERS): Promise<void> {
+  /** Fetches content to this node because another member has asked for it. @throws as `provide` */
+  async fetchForMember(content: MirroredContent, project = NO_PROJECT): Promise<void> {
+    await this.#fetchOnce(content, project, OTHER_MEMBERS);
+  }
+
+  /**
+   * Fetches content to this node, once for all that wait for it.
+   * @param project that the content is charged to
+   * @param holder whose share of the fetches it uses
+   */
+  async #fetchOnce(content: MirroredContent, project: string, holder = project): Promise<void> {
     const key = fetchKey(content);
     const underWay = this.#fetches.get(key);
     if (underWay !== undefined) return await underWay.done;
-    this.#count.take(project);
+    this.#count.take(holder);
     const progress = new FetchProgress();
-    const done = this.#fetch(content, progress).finally(() => {
+    const done = this.#fetch(content, project, progress).finally(() => {
       progress.end();
       this.#fetches.delete(key);
-      this.#count.release(project);
+      this.#count.release(holder);
     });
     this.#fetches.set(key, { progress, done });
     await done;
   }
 
-  async #fetch(content: MirroredContent, progress: FetchProgress): Promise<void> {
+  async #fetch(content: MirroredContent, project: string, progress: FetchProgress): Promise<void> {
     const { repository, kind, name } = content;
     const { mirrorFetchMs, blobBytes } = this.#limits;
     this.#client.expectMirrored(repository.registry);
@@ -191,7 +200,8 @@ export class Mirror implements RegistryMirror {
       const size = Number(answer.headers['content-length']);
       progress.announced = { size: Number.isSafeInteger(size) ? size : null };
       const onWritten = progress.wrote.bind(progress);
-      await this.#dependencies.cluster.put(name, answer.body(maxBytes), { size: null, keepUntil: null, onWritten });
+      const options = { size: null, keepUntil: NO_RETENTION, project, onWritten };
+      await this.#dependencies.cluster.put(name, answer.body(maxBytes), options);
     } catch (error) {
       if (!(error instanceof Rejection) || error.code !== 'hashMismatch') throw error;
       throw new Fault('peerUnreachable', `${repository.registry} sent content that does not match ${digest}`);

@@ -106,7 +106,14 @@ export const BULK = new MemberProtocol([
    * Asks the receiver to fetch content from another registry (`Mirror`). The answer is as for `take`. Versions before 0.2
    * do not know it.
    */
-  defineStream('mirror', z.object(mirrored)),
+  defineStream(
+    'mirror',
+    z.object({
+      ...mirrored,
+      /** The project that the content is charged to. Versions before 0.5 ignore it. */
+      project: text.optional(),
+    }),
+  ),
   /**
    * Like `read`, for content that the receiver may still be fetching for `mirror`. The size in the head is 0 if the
    * registry did not name one. Versions before 0.3 do not know it.

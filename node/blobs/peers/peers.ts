@@ -2,7 +2,14 @@ import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { type BlobName, type Digest, formatName, type WantedBlob } from '../../../src/content/cas/digest.ts';
-import type { Acknowledge, BatchOptions, HeldBlob, PutOptions } from '../api/blob-store.ts';
+import { TEXT_MAX } from '../../platform/messages/declarations.ts';
+import {
+  type Acknowledge,
+  type BatchOptions,
+  type HeldBlob,
+  NO_RETENTION,
+  type PutOptions,
+} from '../api/blob-store.ts';
 import type { MirroredContent } from '../api/registry-mirror.ts';
 import type { ByteRange } from '../bytes/blob-bytes.ts';
 import {
@@ -204,7 +211,13 @@ export class Peers {
 
   /** Asks a member to fetch content from another registry. Resolves once it is durable there. */
   async mirror(at: NodeId, { repository, kind, name }: MirroredContent, project: string): Promise<void> {
-    const request = BULK.encode({ kind: 'mirror', repository, content: kind, name: formatName(name), project });
+    const request = BULK.encode({
+      kind: 'mirror',
+      repository,
+      content: kind,
+      name: formatName(name),
+      project: fitted(project),
+    });
     if ((await this.#last(at, request, COPY_PROGRESS.decode)).state !== 'durable') throw truncatedError();
   }
 
@@ -281,5 +294,10 @@ type Keeping = Pick<PutOptions, 'keepUntil' | 'project'>;
  * count among the unfinished uploads of that project, although it reserves its space only for a moment.
  */
 function keepingOf({ keepUntil, project }: Keeping): { readonly keepUntil: number | null; readonly project?: string } {
-  return project === undefined ? { keepUntil } : { keepUntil: keepUntil ?? 0, project };
+  return project === undefined ? { keepUntil } : { keepUntil: keepUntil ?? NO_RETENTION, project: fitted(project) };
+}
+
+/** The share of a token for many projects has a longer name than members accept. */
+function fitted(project: string): string {
+  return project.slice(0, TEXT_MAX);
 }

@@ -2,6 +2,7 @@ import type { Logger } from 'pino';
 import { Batcher, oldestWithin } from '../../../src/async/batcher.ts';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { type Digest, isWanted } from '../../../src/content/cas/digest.ts';
+import { NO_RETENTION } from '../api/blob-store.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { ClusterStore } from '../cluster/cluster-store.ts';
@@ -22,6 +23,7 @@ interface FollowUp {
   /** `reportUse`: its other holders learn that it is in use. `fetch`: this node gets a spare copy. */
   readonly kind: 'reportUse' | 'fetch';
   readonly digest: Digest;
+  readonly project: string;
 }
 
 /**
@@ -44,8 +46,12 @@ export class ResultBlobs {
     });
   }
 
-  /** The blobs that no reachable member has. This counts as a use of the others. @throws as `ClusterStore.missing` */
-  async missing(digests: readonly Digest[]): Promise<readonly Digest[]> {
+  /**
+   * The blobs that no reachable member has. This counts as a use of the others.
+   * @param project that is charged for spare copies
+   * @throws as `ClusterStore.missing`
+   */
+  async missing(digests: readonly Digest[], project: string): Promise<readonly Digest[]> {
     const { local, cluster, now } = this.#dependencies;
     const { touchEveryMs, spareCopyBytes } = this.#limits;
     const rows = await local.useRows(digests);
@@ -54,14 +60,14 @@ export class ResultBlobs {
       const row = rows[at] ?? null;
       if (row === null || !isWanted(digest, row.size)) elsewhere.push(digest);
       // The other holders would evict a blob whose uses only this node sees.
-      else if (now() - row.lastUse >= touchEveryMs) this.#schedule({ kind: 'reportUse', digest });
+      else if (now() - row.lastUse >= touchEveryMs) this.#schedule({ kind: 'reportUse', digest, project });
     }
     if (elsewhere.length === 0) return [];
     // The store returns the same objects.
     const missing = (await cluster.missing(elsewhere, 'written')) as readonly Digest[];
     if (missing.length > 0) return missing;
     for (const digest of elsewhere) {
-      if (digest.size > 0 && digest.size <= spareCopyBytes) this.#schedule({ kind: 'fetch', digest });
+      if (digest.size > 0 && digest.size <= spareCopyBytes) this.#schedule({ kind: 'fetch', digest, project });
     }
     return [];
   }
@@ -80,26 +86,30 @@ export class ResultBlobs {
   async #followUp(batch: readonly FollowUp[]): Promise<void> {
     const { cluster, logger } = this.#dependencies;
     const { signal } = this.#stopping;
-    const digestsFor = (wanted: FollowUp['kind']): readonly Digest[] => {
-      const chosen = batch.filter(({ kind }) => kind === wanted);
-      return [...new Map(chosen.map(({ digest }) => [digest.hash, digest])).values()];
-    };
+    const { reportUse = [], fetch = [] } = Object.groupBy(batch, ({ kind }) => kind);
     try {
       signal.throwIfAborted();
-      await cluster.missing(digestsFor('reportUse'), 'written');
-      for (const some of inBatches(digestsFor('fetch'), ({ size }) => size)) {
-        signal.throwIfAborted();
-        await this.#fetch(some);
+      await cluster.missing(digestsOf(reportUse), 'written');
+      for (const [project, own] of Map.groupBy(fetch, (followUp) => followUp.project)) {
+        for (const some of inBatches(digestsOf(own), ({ size }) => size)) {
+          signal.throwIfAborted();
+          await this.#fetch(some, project);
+        }
       }
     } catch (err) {
       logger.debug({ err }, 'the blobs of cache hits could not be fetched or reported as used');
     }
   }
 
-  async #fetch(digests: readonly Digest[]): Promise<void> {
+  async #fetch(digests: readonly Digest[], project: string): Promise<void> {
     const { local, small } = this.#dependencies;
     const found = await small.readFound(digests);
     const blobs = digests.flatMap((name, at) => (found[at] ? [{ name, bytes: found[at] }] : []));
-    await local.putMany(blobs, { keepUntil: null, acknowledge: 'written' });
+    await local.putMany(blobs, { keepUntil: NO_RETENTION, project, acknowledge: 'written' });
   }
+}
+
+/** Each one once. */
+function digestsOf(followUps: readonly FollowUp[]): readonly Digest[] {
+  return [...new Map(followUps.map(({ digest }) => [digest.hash, digest])).values()];
 }

@@ -8,6 +8,7 @@ import { INDEX_ATTRIBUTE } from '../../../src/content/images/manifest-links.ts';
 import { isDigest, nameOfImage, type Repository } from '../../../src/content/images/repository.ts';
 import type { NewName } from '../../../src/state/commands/names.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
+import { NO_RETENTION } from '../../blobs/api/blob-store.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import { mediaType, readBytes } from '../../server/http/requests/body.ts';
 import type { Answer, Headers } from '../../server/http/requests/route.ts';
@@ -71,7 +72,11 @@ export async function putManifest(
   await expectBlobs(context, content.parts);
   const size = bytes.length;
   const files = await measureBlobs(context, content.files);
-  await blobs.put(parseName(digest), singleChunk(bytes), { size });
+  await blobs.put(parseName(digest), singleChunk(bytes), {
+    size,
+    keepUntil: NO_RETENTION,
+    project: repository.project,
+  });
   const { parts, attributes } = content;
   const named = {
     digest,

@@ -82,6 +82,8 @@ export interface ScriptJob extends AnyJob {
   /** `when` is `['always']` if the configuration has neither it nor `exit_codes`. */
   readonly retry: { readonly max: number; readonly when: readonly string[]; readonly exitCodes: readonly number[] };
   readonly artifacts: KeptFiles | null;
+  /** `artifacts:expire_in`. Absent: they are kept as long as the job. */
+  readonly artifactsTtlMs?: number;
   /** Patterns by the kind of report, as `junit` or `dotenv`. */
   readonly reports: Readonly<Record<string, readonly string[]>>;
   readonly caches: readonly Cache[];

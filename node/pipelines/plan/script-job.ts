@@ -36,6 +36,7 @@ export async function scriptFieldsOf(
     timeoutMs: durationMs(keywords.timeout ?? 0) || null,
     retry: retryOf(keywords),
     artifacts: artifactsOf(definition),
+    ...expiryOf(keywords),
     reports: reportsOf(keywords),
     caches: await Promise.all(
       caches.map(async (cache, at) => cacheOf(cache, await cacheKeys.keyOf(cache, at, variables))),
@@ -83,6 +84,12 @@ function artifactsOf(definition: Definition): KeptFiles | null {
   const folder = publishedFolder(definition);
   if (folder !== null) return { ...written, paths: [...new Set([...written.paths, folder])] };
   return selectsFiles(written) ? written : null;
+}
+
+function expiryOf({ artifacts }: JobKeywords): Pick<ScriptJob, 'artifactsTtlMs'> {
+  const written = artifacts?.expire_in ?? 'never';
+  const artifactsTtlMs = /^never$/i.test(written) ? 0 : durationMs(written);
+  return artifactsTtlMs === 0 ? {} : { artifactsTtlMs };
 }
 
 function reportsOf({ artifacts }: JobKeywords): ScriptJob['reports'] {

@@ -4,6 +4,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { retryRequest } from '../../client/retry-request.ts';
 import type { StoredFolder } from '../../client/stored-folder.ts';
 import { makeWhole } from '../../client/write-whole.ts';
+import { throwIfArtifactsGone } from '../run/gone-content.ts';
 import { outputFolder } from '../run/job-outputs.ts';
 import { FOLDERS } from '../../../src/gitlab/job/ci-job.ts';
 import { ATTRIBUTES_SUFFIX, parseAttributes } from '../../../src/gitlab/job/file-attributes.ts';
@@ -32,7 +33,7 @@ export async function saveArtifacts(client: QuorateClient, state: PipelineState,
           await stored.writeTo(empty);
           if (list) await setAttributes(stored, empty, list);
         });
-      });
+      }).catch(throwIfArtifactsGone(job.view));
     }
   }
 }

@@ -73,8 +73,13 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
     ...(hasProtectedRef(start) && { labels: { ...common.labels, [PROTECTED_LABEL]: 'true' } }),
     dependsOn: artifactsFrom.map((id) => ({ job: id, on: 'finished' })),
     inputs: { ...(settings.needsSources && { rootDigest: run.sources }), outputsOf, writable: true },
+    ...(levelHas(level, 'spec.outputsRetention') && outputsRetentionOf(job)),
     retry: retryOf(job, settings.scriptTimeoutMs === null ? [] : [SCRIPT_TIMED_OUT]),
   };
+}
+
+function outputsRetentionOf({ artifactsTtlMs = Infinity }: ScriptJob): Pick<JobSpec, 'outputsRetention'> {
+  return artifactsTtlMs < LIMITS.pipelineTtlMs ? { outputsRetention: `${Math.ceil(artifactsTtlMs / 1000)}s` } : {};
 }
 
 /** What a server would send to a runner for the job. */

@@ -13,6 +13,7 @@ import { lookupIn, rootFor } from '../plan/job-checkout.ts';
 import type { PlannedJob, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { withRegistry } from '../variables/registry-variables.ts';
 import { planChild } from './child-pipeline.ts';
+import { throwIfArtifactsGone, throwIfSourcesGone } from './gone-content.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
 import { failureSpec, type Placement, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
 import { allPipelines, type JobState, type PipelineState } from './pipeline-state.ts';
@@ -120,7 +121,10 @@ export class JobStarter {
       known: this.#local.variables,
       onUnknownValue: this.#local.onUnknownValue,
       changes: async (ref) => (ref === null ? record.changes : this.#local.changesSince(ref)),
-      readArtifact: (job, path) => readGeneratedConfig(client, jobs.get(job)?.view ?? null, path),
+      readArtifact(job, path) {
+        const view = jobs.get(job)?.view ?? null;
+        return readGeneratedConfig(client, view, path).catch(throwIfArtifactsGone(view));
+      },
     });
     await this.#run.submit(start, triggerSpec(start, await storeRecord(client, group.project, { plan, variables })));
   }
@@ -145,7 +149,8 @@ export class JobStarter {
       if (planned.artifacts !== null) artifactsFrom.add(view.id);
       if (planned.reports['dotenv'] === undefined) continue;
       const key = `${view.id} ${view.attempts.length}`;
-      const reported = this.#dotenv.get(key) ?? (await readDotenv(this.#run.client, view));
+      const reported =
+        this.#dotenv.get(key) ?? (await readDotenv(this.#run.client, view).catch(throwIfArtifactsGone(view)));
       this.#dotenv.set(key, reported);
       dotenv.push(...reported);
     }
@@ -155,12 +160,13 @@ export class JobStarter {
 
 /** The files as they were uploaded: the working copy may have changed since. */
 export async function uploadedRepository({ client, record }: StoredRun): Promise<Repository> {
-  const folder = await StoredFolder.open(client, parseName(record.sources), FOLDERS.project);
+  const folder = await StoredFolder.open(client, parseName(record.sources), FOLDERS.project).catch(throwIfSourcesGone);
   assert(folder !== null, 'the sources have the folder of the project');
   let paths: readonly string[] | undefined;
   return {
-    paths: async () => (paths ??= (await folder.paths()).filter((path) => !path.startsWith('.git/'))),
-    read: (path) => folder.read(path, 'blobBytes'),
+    paths: async () =>
+      (paths ??= (await folder.paths().catch(throwIfSourcesGone)).filter((path) => !path.startsWith('.git/'))),
+    read: (path) => folder.read(path, 'blobBytes').catch(throwIfSourcesGone),
   };
 }
 

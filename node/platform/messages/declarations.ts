@@ -59,7 +59,7 @@ export type Received<List extends readonly Message[], Name, Part extends 'reques
 >;
 
 /** Well above the length of any id or address. */
-const TEXT_MAX = 256;
+export const TEXT_MAX = 256;
 /** Maximum number of addresses that a node announces. */
 const ADDRESSES_MAX = 64;
 

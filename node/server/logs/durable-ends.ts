@@ -10,10 +10,11 @@ import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-la
 import { createLru } from '../../platform/lru.ts';
 import { COPIES_WAIT_MS, isMachineFault, isUnavailable } from '../../worker/files/file-failures.ts';
 import { LOG_ARCHIVE_LIMITS } from './limits.ts';
+import { type LogOwner, termsOf } from './log-terms.ts';
 
 export interface DurableEndsDependencies {
   readonly archives: LogArchives;
-  readonly projectOf: (attempt: AttemptKey) => Promise<string | undefined>;
+  readonly ownerOf: (attempt: AttemptKey) => Promise<LogOwner>;
   /** False once its job is being cancelled. */
   readonly canSucceed: (attempt: AttemptKey) => boolean;
   /** The level of the cluster. */
@@ -125,16 +126,17 @@ export class DurableEnds {
 
   #archiveAlone(ending: Ending): Promise<LogArchive> {
     const key = `${attemptName(ending)} ${ending.end.logBytes}`;
-    const archiving =
-      this.#long.get(key) ?? this.#dependencies.projectOf(ending).then((of) => this.#archive([ending], of));
+    const archiving = this.#long.get(key) ?? this.#archive([ending]);
     this.#long.set(key, archiving);
     archiving.catch(() => this.#long.delete(key));
     return archiving;
   }
 
-  #archive(endings: readonly Ending[], project?: string): Promise<LogArchive> {
+  async #archive(endings: readonly Ending[]): Promise<LogArchive> {
+    const { archives, ownerOf } = this.#dependencies;
     const attempts = endings.map(({ job, attempt }) => ({ job, attempt }));
-    return this.#dependencies.archives.storeLogs(this.#folder, attempts, project);
+    const owners = await Promise.all(attempts.map(ownerOf));
+    return await archives.storeLogs(this.#folder, attempts, termsOf(owners));
   }
 }
 

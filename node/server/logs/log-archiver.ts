@@ -6,7 +6,7 @@ import { sleepOrAbort, sleep } from '../../../src/async/sleep.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LOGS_PER_ARCHIVE } from '../../../src/state/commands/logs.ts';
-import type { LogArchives } from '../../blobs/log-archives.ts';
+import type { LogArchives, LogTerms } from '../../blobs/log-archives.ts';
 import {
   attemptName,
   OWN_FOLDER_MODE,
@@ -16,6 +16,7 @@ import {
 import { collectedMetrics } from '../observability/collected-metrics.ts';
 import type { Replica } from '../replica/replica.ts';
 import { LOG_ARCHIVE_LIMITS, type LogArchiveLimits } from './limits.ts';
+import { type LogOwner, termsOf } from './log-terms.ts';
 
 const FLUSH_POLL_MS = 10;
 
@@ -24,8 +25,7 @@ export interface LogArchiverDependencies {
   readonly replica: Pick<Replica, 'propose' | 'barrier'>;
   /** Whether the job is kept and the location of this attempt's log is not recorded yet. */
   readonly lacksLog: (attempt: AttemptKey) => Promise<boolean>;
-  /** Undefined when the job is not kept any more. */
-  readonly projectOf: (attempt: AttemptKey) => Promise<string | undefined>;
+  readonly ownerOf: (attempt: AttemptKey) => Promise<LogOwner>;
   readonly logger: Logger;
 }
 
@@ -131,13 +131,28 @@ export class LogArchiver {
 
   /** @returns the attempts that are done in this lane */
   async #archive(waiting: readonly AttemptKey[]): Promise<readonly AttemptKey[]> {
-    const { archives, replica, lacksLog, projectOf } = this.#dependencies;
+    const { lacksLog, ownerOf } = this.#dependencies;
     const lacking = await Promise.all(waiting.map(lacksLog));
     const attempts = waiting.filter((_, at) => lacking[at]);
-    if (attempts.length === 0) return waiting;
-    // A large log is archived alone, so its project loses it before others lose theirs.
-    const project = attempts.length === 1 ? await projectOf(attempts[0] as AttemptKey) : undefined;
-    const { blob, logs, left, large } = await archives.storeLogs(this.#options.folder, attempts, project);
+    const owned = await Promise.all(attempts.map(async (attempt) => ({ attempt, owner: await ownerOf(attempt) })));
+    // An archive gives way as a whole, so it has only logs that are charged to one project and kept equally long.
+    const groups = Map.groupBy(owned, ({ owner }) => `${owner?.retentionMs} ${owner?.project}`);
+    const later = new Set<string>();
+    for (const group of groups.values()) {
+      const terms = termsOf(group.map(({ owner }) => owner));
+      const left = await this.#archiveTogether(
+        group.map(({ attempt }) => attempt),
+        terms,
+      );
+      for (const attempt of left) later.add(attemptName(attempt));
+    }
+    return waiting.filter((attempt) => !later.has(attemptName(attempt)));
+  }
+
+  /** @returns the attempts that did not fit */
+  async #archiveTogether(attempts: readonly AttemptKey[], terms: LogTerms): Promise<readonly AttemptKey[]> {
+    const { archives, replica } = this.#dependencies;
+    const { blob, logs, left, large } = await archives.storeLogs(this.#options.folder, attempts, terms);
     if (blob !== null) {
       const copied = this.#options.logs === 'copied' ? ({ copied: true } as const) : {};
       const [result] = await replica.propose(SYSTEM, [{ kind: 'archiveLogs', blob, logs, ...copied }]);
@@ -145,8 +160,7 @@ export class LogArchiver {
       this.#archived += logs.length;
     }
     for (const attempt of large) this.#add(this.#large, attempt);
-    const later = new Set(left.map(attemptName));
-    return waiting.filter((attempt) => !later.has(attemptName(attempt)));
+    return left;
   }
 
   /** A full disk or a missing leader is temporary. A failure of one log must not delay the others. */

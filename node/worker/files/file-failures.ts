@@ -7,6 +7,9 @@ import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 /** How long an ended attempt waits for enough members to store its outputs and its log. */
 export const COPIES_WAIT_MS = 10 * 60_000;
 
+const GONE_INPUTS =
+  'it gave way to newer content when space ran out, or was never uploaded: retry the job that made it, or upload the inputs again, as a new pipeline does';
+
 /**
  * Whether a retry on this machine may help soon. A blob may have moved to a member that was already asked, and members
  * of earlier versions remember for two seconds that it was missing.
@@ -29,7 +32,9 @@ export function isUnavailable(error: unknown): boolean {
 export function endWithoutInputs(error: unknown, { shared }: Pick<LiveJob, 'shared'>): AttemptEnd {
   const isAway = error instanceof Fault && error.code === 'blobUnavailable';
   const isFinal = error instanceof Rejection || (isAway && shared !== undefined);
-  const reason = `its inputs: ${errorMessage(error)}`;
+  const cause = `its inputs: ${errorMessage(error)}`;
+  const isGone = error instanceof Rejection && error.code === 'notFound' && missingInputOf(cause) !== null;
+  const reason = isGone && shared === undefined ? `${cause}; ${GONE_INPUTS}` : cause;
   const end = { outcome: isFinal ? 'failed' : 'lost', exitCode: null, signal: null, reason, usage: null } as const;
   return withCause(end, error);
 }

@@ -158,7 +158,7 @@ export class JobFiles {
   ): Promise<AttemptEnd> {
     const { work, outputs, tmp, overlay } = attemptLayout(this.#attempts, { job, attempt });
     const patterns = spec.outputs ?? [];
-    const keepUntil = keepOutputsUntil({ plan, ...(shared && { shared }) }, Date.now());
+    const keepUntil = keepOutputsUntil({ spec, plan, ...(shared && { shared }) }, Date.now());
     // A shared job is run again when its outputs are gone, so they need not be durable.
     const acknowledge = shared === undefined ? 'durable' : 'written';
     let kept: Outputs | null;

@@ -66,8 +66,10 @@ export interface Obstacle {
  * @param level that of the runner process
  */
 export function levelObstacle(spec: JobSpec, level: number): Obstacle | null {
-  if (level >= LATEST_LEVEL || levelNeededFor(featuresOfSpec(spec)) <= Math.max(level, FEATURES.runnerIsolation))
-    return null;
+  if (level >= LATEST_LEVEL) return null;
+  // The runner process does not store outputs.
+  const { outputsRetention: _, ...forRunner } = spec;
+  if (levelNeededFor(featuresOfSpec(forRunner)) <= Math.max(level, FEATURES.runnerIsolation)) return null;
   return { kind: 'outdated', reason: 'the runner process of an earlier version does not know all fields of the job' };
 }
 

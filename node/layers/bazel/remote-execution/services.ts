@@ -44,8 +44,11 @@ export function remoteExecutionServices({
   cacheProperties,
 }: RemoteExecutionDependencies): readonly ServiceRegistration[] {
   const store = casStore(host);
-  const storeOfResults: CasStore = { ...store, missing: (digests) => host.resultBlobs.missing(digests) };
-  const cache = new ResultCache({ store: storeOfResults, results: () => host.results() });
+  const storeOf = (project: string): CasStore => ({
+    ...store,
+    missing: (digests) => host.resultBlobs.missing(digests, project),
+  });
+  const cache = new ResultCache({ storeOf, results: () => host.results() });
   const holds = new Holds({ core, logger, graceMs: GRPC_LIMITS.leftMs });
   const executions = new Executions({ core, store, cache, holds, logger, cacheProperties });
   return [

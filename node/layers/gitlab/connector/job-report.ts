@@ -4,6 +4,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { type GitlabConnection, type GitlabJob, jobFactsName } from '../../../../src/gitlab/connection.ts';
 import { SCRIPT_TIMED_OUT } from '../../../../src/gitlab/job/ci-job.ts';
 import { isPrivileged } from '../../../../src/jobs/isolation.ts';
+import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { WorkContext } from '../../../server/layer-port.ts';
@@ -127,9 +128,11 @@ export class JobReport {
     const { blobs, folder, replica } = this.#context;
     const { ca } = this.#connection;
     const server = { url: this.#connection.url, ...(ca !== undefined && { ca }) };
+    const { project = DEFAULT_NAME } = this.#connection.template;
+    const put: typeof blobs.put = (name, source, request) => blobs.put(name, source, { ...request, project });
     const options = {
       server,
-      blobs,
+      blobs: { put },
       folder,
       stallMs: this.#times.stallMs,
       signal: this.#signal,

@@ -51,7 +51,9 @@ export function blobRoutes(blobs: ServedBlobs): readonly Route[] {
       const part = { ...position, digest, owner: `project ${project}`, project, keepUntil: null };
       return json(await blobs.putPart(part, readChunks(raw)));
     }),
-    handle(putBlobs, async ({ raw }) => json({ names: await blobs.putAll(readChunks(raw)) })),
+    handle(putBlobs, async ({ raw, identity }) =>
+      json({ names: await blobs.putAll(readChunks(raw), shareHolder(identity)) }),
+    ),
     handle(findMissingBlobs, async ({ body }) => {
       const missing = await blobs.missing(body.names.map(parseFileName));
       return json({ missing: missing.map(formatName) });
@@ -107,15 +109,16 @@ export async function serveBlob(
 }
 
 /**
- * For blobs that once existed. @param what names the missing content. @throws Rejection `gone` instead of `notFound`
+ * For blobs that once existed.
+ * @param what names the missing content
+ * @param advice says how to get it again
+ * @throws Rejection `gone` instead of `notFound`
  */
-export function throwGone(what: string): (error: unknown) => never {
+export function throwGone(what: string, advice?: string): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof Rejection) || error.code !== 'notFound') throw error;
-    throw new Rejection(
-      'gone',
-      `${what} is gone: it was lost or evicted to free space, or the nodes that have it are unreachable`,
-    );
+    const message = `${what} is gone: it was lost or evicted to free space, or the nodes that have it are unreachable`;
+    throw new Rejection('gone', advice === undefined ? message : `${message}; ${advice}`);
   };
 }
 

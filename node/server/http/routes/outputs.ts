@@ -29,7 +29,8 @@ interface OutputBlobs extends Pick<ServedBlobs, 'open'> {
 
 /** The outputs of jobs, listed from their trees and read as blobs, at any node. */
 export function outputRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
-  const open: OutputBlobs['open'] = (name, range) => blobs.open(name, range).catch(throwGone('an output of the job'));
+  const onMissing = throwGone('an output of the job', 'to get it again, retry the job');
+  const open: OutputBlobs['open'] = (name, range) => blobs.open(name, range).catch(onMissing);
   // Clients read many files of the same folder one by one, and decoding a folder takes long: so folders are cached.
   const left: OutputBlobs = { open, folders: new TreeFolders((name) => readDirectory({ open }, name)) };
   return [listRoute(core, left), readRoute(core, left)];

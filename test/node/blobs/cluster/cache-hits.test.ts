@@ -67,10 +67,10 @@ test('the outputs of a hit are looked up elsewhere only until the small ones are
   const { a, b, asked } = await startWithLookUps();
   const [small, large] = [blobOf('bc'), blobOf('bc', BLOB_LIMITS.spareCopyBytes + 1)];
   await b.putMany([small, large], UNKEPT);
-  expect(await a.resultBlobs.missing([small.name, large.name])).toEqual([]);
+  expect(await a.resultBlobs.missing([small.name, large.name], 'web')).toEqual([]);
   await expect.poll(() => a.areHere([small.name, large.name])).toEqual([true, false]);
   asked.length = 0;
-  expect(await a.resultBlobs.missing([small.name])).toEqual([]);
+  expect(await a.resultBlobs.missing([small.name], 'web')).toEqual([]);
   expect(asked).toEqual([]);
 });
 
@@ -79,7 +79,7 @@ test('an output is missing if no member has it with its size', async () => {
   const here = blobOf('ab');
   await a.putMany([here], UNKEPT);
   const missing = [blobOf('bc').name, { ...here.name, size: 1 }];
-  expect(await a.resultBlobs.missing([here.name, ...missing])).toEqual(missing);
+  expect(await a.resultBlobs.missing([here.name, ...missing], 'web')).toEqual(missing);
 });
 
 test('the other holders learn afterwards that an old output is still in use', async () => {
@@ -88,6 +88,6 @@ test('the other holders learn afterwards that an old output is still in use', as
   const blob = blobOf('ab');
   await a.putMany([blob], UNKEPT);
   clock.mockReturnValue(Date.now() + BLOB_LIMITS.touchEveryMs);
-  await a.resultBlobs.missing([blob.name]);
+  await a.resultBlobs.missing([blob.name], 'web');
   await expect.poll(() => asked).toContain('b');
 });

@@ -31,13 +31,13 @@ it('answers pushes, pulls and lists without a search through the images of the p
 
 it.each(['GET', 'HEAD'])('records %s of a tag as a use of its manifest', async (method) => {
   const registry = await serveRegistry();
-  const { replica, proposed } = registry.core;
+  const { replica } = registry.core;
   const digest = await registry.pushImage('team/app', 'main');
   replica.at += 2 * 60 * 60 * 1000;
   vi.setSystemTime(replica.at);
   onTestFinished(() => void vi.useRealTimers());
   await registry.ask(method, '/v2/team/app/manifests/main');
   await registry.ask(method, '/v2/team/app/manifests/main');
-  const uses = proposed.filter(({ kind }) => kind === 'useName');
+  const uses = registry.core.proposed.filter(({ kind }) => kind === 'useName');
   expect(uses).toEqual([{ kind: 'useName', space: 'image', project: 'team', name: `app@${digest}` }]);
 });

@@ -19,6 +19,7 @@ async function prepareJob(
   answer: (spec: JobSpec) => object | null,
   template: Pick<JobSpec, 'access'> = {},
   event: Record<string, string> = {},
+  level?: number,
 ) {
   const predefined = Object.entries({ CI_COMMIT_BRANCH: 'main', ...event }).map(([key, value]) => ({ key, value }));
   const variables = { predefined, project: [], pipeline: [] };
@@ -45,7 +46,7 @@ async function prepareJob(
       if (refusal !== null) throw new ApiError({ detail: 'no', ...refusal } as Problem, '');
     },
   };
-  const starter = new JobStarter(run as unknown as StoredRun, {} as LocalSources);
+  const starter = new JobStarter(run as unknown as StoredRun, {} as LocalSources, {}, level);
   const state = { planned: plan!.jobs[0], path: ['a'] } as unknown as JobState;
   return () => starter.start({ variables, jobs: [state] } as unknown as PipelineState, state);
 }
@@ -106,6 +107,22 @@ it.each([
   const specs: JobSpec[] = [];
   await submissions({}, { status: 422, code: 'unknownSecret', detail: `no secret ${name}` }, specs);
   expect(JSON.stringify(specs[1])).toContain(advice);
+});
+
+it.each([
+  ['1 week', 5, '604800s'],
+  ['never', 5, undefined],
+  ['2 years', 5, undefined],
+  ['1 week', 4, undefined],
+])('keeps artifacts with expire_in: %s at level %i for %s', async (time, level, retention) => {
+  const specs: JobSpec[] = [];
+  function accept(spec: JobSpec): null {
+    specs.push(spec);
+    return null;
+  }
+  const start = await prepareJob({ artifacts: { paths: ['out'], expire_in: time } }, accept, {}, {}, level);
+  await start();
+  expect(specs.map(({ outputsRetention }) => outputsRetention)).toEqual([retention]);
 });
 
 it('marks the jobs of a protected ref by the event, whatever their configuration says', async () => {

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { storeLogs } from '../../../../node/blobs/log-archives.ts';
+import { type LogTerms, storeLogs } from '../../../../node/blobs/log-archives.ts';
 import { type AttemptKey, attemptLayout } from '../../../../node/platform/attempts/attempt-layout.ts';
 import { ArchivedLogs } from '../../../../node/server/logs/archived-logs.ts';
 import { DurableEnds } from '../../../../node/server/logs/durable-ends.ts';
@@ -20,11 +20,18 @@ function setUp() {
     if (world.failure !== null) throw world.failure;
     world.puts += 1;
   };
-  const archives = { storeLogs: (at: string, attempts: readonly AttemptKey[]) => storeLogs(at, attempts, put) };
+  const terms: LogTerms[] = [];
+  const archives = {
+    storeLogs(at: string, attempts: readonly AttemptKey[], given: LogTerms) {
+      terms.push(given);
+      return storeLogs(at, attempts, put);
+    },
+  };
   const ends = new DurableEnds(
     {
       archives,
-      projectOf: async () => 'web',
+      ownerOf: async ({ job }) =>
+        job === jobId(9) ? { project: 'builds', retentionMs: 1000 } : { project: 'web', retentionMs: 30_000 },
       level: () => world.level,
       now: () => world.now,
       canSucceed: () => world.canSucceed,
@@ -45,7 +52,7 @@ function setUp() {
       end: ending({ logBytes, ...more }),
     };
   };
-  return { ends, end, world };
+  return { ends, end, world, terms };
 }
 
 it('costs one blob for the logs of several ends, and none for silent or lost attempts', async () => {
@@ -129,4 +136,11 @@ it.each([0, 4096])('runs an attempt again if a power failure has left only %i by
   const { ends, end } = setUp();
   const [command] = await ends.withLogs([end(1, left, { logBytes: 5000 })]);
   expect(command).toMatchObject({ end: { outcome: 'lost', reason: 'its machine has lost a part of its log' } });
+});
+
+it('keeps an archive as long as the last of its jobs, and charges it to their project if they have one', async () => {
+  const { ends, end, terms } = setUp();
+  await ends.withLogs([end(1, 50_000), end(2, 50_000)]);
+  await ends.withLogs([end(9, 50_000), end(3, 50_000)]);
+  expect(terms).toEqual([{ project: 'web', retentionMs: 30_000 }, { retentionMs: 30_000 }]);
 });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { LogArchive } from '../../../../node/blobs/log-archives.ts';
+import type { LogArchive, LogTerms } from '../../../../node/blobs/log-archives.ts';
 import { attemptName, type AttemptKey } from '../../../../node/platform/attempts/attempt-layout.ts';
 import { LogArchiver, registerLogMetrics } from '../../../../node/server/logs/log-archiver.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
@@ -20,6 +20,9 @@ afterEach(() => {
 const LIMITS = { gatherMs: 10, retryMs: 10, retryMsMax: 40 };
 
 const attempt = (n: number): AttemptKey => ({ job: jobId(n), attempt: 1 });
+
+/** The one job with a short retention. */
+const ACTION = 9999;
 
 function setUp() {
   const folder = join(tempDataDir(), 'attempts');
@@ -43,9 +46,13 @@ function setUp() {
       return [behaviour.answer];
     },
   };
+  const ownerOf = async ({ job }: AttemptKey) => ({
+    project: 'web',
+    retentionMs: job === attempt(ACTION).job ? 1000 : 30_000,
+  });
   const archives = {
-    storeLogs: async (_folder: string, attempts: readonly AttemptKey[], project?: string) => {
-      expect(project).toBe(attempts.length === 1 ? 'web' : undefined);
+    storeLogs: async (_folder: string, attempts: readonly AttemptKey[], terms: LogTerms) => {
+      for (const key of attempts) expect(terms).toEqual(await ownerOf(key));
       asked.push([...attempts]);
       return await behaviour.archive(attempts);
     },
@@ -54,7 +61,7 @@ function setUp() {
   const create = (logs: 'own' | 'copied' = 'own'): LogArchiver => {
     const logger = pino({ level: 'silent' });
     const archiver = new LogArchiver(
-      { archives, replica, lacksLog, projectOf: async () => 'web', logger },
+      { archives, replica, lacksLog, ownerOf, logger },
       { folder, logs, limits: LIMITS },
     );
     open.push(archiver);
@@ -81,6 +88,14 @@ describe('LogArchiver', () => {
     await expect.poll(() => noted.length).toBe(50);
     expect(asked).toHaveLength(1);
     await expect.poll(() => archiver.figures).toEqual({ waiting: 0, archived: 50 });
+  });
+
+  it('archives logs apart that are kept for different times', async () => {
+    const { asked, noted, create } = setUp();
+    const archiver = create();
+    for (const n of [1, ACTION, 2]) archiver.ended(attempt(n));
+    await expect.poll(() => noted.length).toBe(3);
+    expect(asked).toEqual([[attempt(1), attempt(2)], [attempt(ACTION)]]);
   });
 
   it('archives what did not fit in another archive, and large logs alone', async () => {

@@ -118,6 +118,10 @@ describe('the inputs of an attempt', () => {
   it.each([
     [new Fault('timedOut', 'no answer'), { outcome: 'lost', reason: 'its inputs: no answer' }],
     [new Rejection('notFound', 'it is nowhere'), { outcome: 'failed', reason: 'its inputs: it is nowhere' }],
+    [
+      new Rejection('notFound', `the blob ${ROOT} does not exist in the cluster`),
+      { outcome: 'failed', reason: expect.stringMatching(/gave way to newer content .* retry the job that made it/) },
+    ],
   ])('that are temporarily unavailable are retried before the attempt ends: %s', async (error, end) => {
     vi.useFakeTimers();
     let tries = 0;

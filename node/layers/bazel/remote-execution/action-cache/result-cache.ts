@@ -17,7 +17,8 @@ import { type CasStore, parseMessage } from '../cas/cas-store.ts';
 import { findMissingInputs } from '../cas/missing-inputs.ts';
 
 export interface ResultCacheDependencies {
-  readonly store: CasStore;
+  /** The store as a project uses it, which is charged for the copies that its hits cause. */
+  readonly storeOf: (project: string) => CasStore;
   readonly results: () => Promise<Pick<Results, 'get' | 'put'>>;
 }
 
@@ -45,7 +46,7 @@ export class ResultCache {
     const { $unknown: added, ...result } = fromBinary(ActionResultSchema, bytes);
     if (!hasOutputs(result) && added?.some(({ no }) => no === PRODUCED_NOTHING) !== true) return null;
     // A result with invalid references counts as missing.
-    const isWhole = await this.#isWhole(result, action).catch((error: unknown) => {
+    const isWhole = await this.#isWhole(result, action, instance || DEFAULT_NAME).catch((error: unknown) => {
       if (error instanceof Rejection) return false;
       throw error;
     });
@@ -65,8 +66,8 @@ export class ResultCache {
     await (await this.#dependencies.results()).put(resultKey(instance, action), bytes);
   }
 
-  async #isWhole(result: ActionResult, action: Digest): Promise<boolean> {
-    const { store } = this.#dependencies;
+  async #isWhole(result: ActionResult, action: Digest, project: string): Promise<boolean> {
+    const store = this.#dependencies.storeOf(project);
     const digests = (messages: readonly (DigestMessage | undefined)[]): readonly Digest[] =>
       messages.flatMap((message) => (message === undefined ? [] : [readDigest(message, action.function, 'digest')]));
     const { outputFiles, outputDirectories, stdoutDigest, stderrDigest } = result;

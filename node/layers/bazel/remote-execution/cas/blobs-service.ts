@@ -2,7 +2,7 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { shareHolder } from '../../../../../src/access/auth.ts';
 import { Semaphore } from '../../../../../src/async/semaphore.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
-import type { Digest } from '../../../../../src/content/cas/digest.ts';
+import type { Digest, DigestFunction } from '../../../../../src/content/cas/digest.ts';
 import { BLOB_LIMITS } from '../../../../blobs/bytes/limits.ts';
 import { singleChunk } from '../../../../platform/streams/single-chunk.ts';
 import { GRPC_LIMITS } from '../../../grpc/limits.ts';
@@ -40,13 +40,13 @@ export function blobsService(store: CasStore): Handlers<Methods> {
       const missing = await store.missing(blobDigests.map((digest) => readDigest(digest, by, 'blob_digests')));
       return { missingBlobDigests: missing.map(toDigestMessage) };
     },
-    async batchUpdateBlobs({ requests, digestFunction }) {
-      const by = readDigestFunction(digestFunction);
+    async batchUpdateBlobs({ requests, digestFunction }, { identity }) {
+      const terms = { by: readDigestFunction(digestFunction), project: shareHolder(identity) };
       // Compressed blobs count with their uncompressed size.
       expectBatch(requests.reduce((sum, { data, digest }) => sum + Math.max(data.length, sizeIn(digest)), 0));
       const turns = new Semaphore(GRPC_LIMITS.batchConcurrency);
       const responses = requests.map((request) => {
-        const put = () => update(store, request, (of) => readDigest(of, by, 'digest'));
+        const put = () => update(store, request, terms);
         return isStoredWithOthers(request) ? put() : turns.run(put);
       });
       return { responses: await Promise.all(responses) };
@@ -75,11 +75,12 @@ export function blobsService(store: CasStore): Handlers<Methods> {
       }
       yield { directories: page };
     },
-    async splitBlob({ blobDigest, digestFunction, chunkingFunction }) {
+    async splitBlob({ blobDigest, digestFunction, chunkingFunction }, { identity }) {
       if (chunkingFunction !== Chunking.UNKNOWN && chunkingFunction !== Chunking.FAST_CDC_2020) {
         throw new Rejection('notSupported', 'blobs are split only by FAST_CDC_2020');
       }
-      const chunks = await splitBlob(store, readDigest(blobDigest, readDigestFunction(digestFunction), 'blob_digest'));
+      const whole = readDigest(blobDigest, readDigestFunction(digestFunction), 'blob_digest');
+      const chunks = await splitBlob(store, whole, shareHolder(identity));
       return { chunkDigests: chunks.map(toDigestMessage), chunkingFunction: Chunking.FAST_CDC_2020 };
     },
     async spliceBlob({ blobDigest, chunkDigests, digestFunction }, { identity }) {
@@ -118,13 +119,13 @@ function expectBatch(bytes: number): void {
 async function update(
   store: CasStore,
   { digest: message, data, compressor }: Update,
-  read: (message: Update['digest']) => Digest,
+  { by, project }: { readonly by: DigestFunction; readonly project: string },
 ): Promise<MessageInitShape<typeof BatchUpdateBlobsResponse_ResponseSchema>> {
   const digest = message === undefined ? {} : { digest: message };
   try {
-    const name = read(message);
+    const name = readDigest(message, by, 'digest');
     const bytes = await decompress(data, readCompression(compressor), name.size);
-    await store.put(name, singleChunk(bytes));
+    await store.put(name, singleChunk(bytes), project);
     return { ...digest, status: { code: status.OK } };
   } catch (error) {
     return { ...digest, status: statusMessage(error) };

@@ -60,7 +60,11 @@ export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<t
       const resource = parseUploadResource(first.value.resourceName);
       const { resourceName, data } = first.value;
       if (isWhole(first.value) && uploads.find(uploadKey(identity, resourceName)) === null) {
-        await store.put(resource.digest, decompressStream(singleChunk(data), resource.compression));
+        await store.put(
+          resource.digest,
+          decompressStream(singleChunk(data), resource.compression),
+          shareHolder(identity),
+        );
         return { committedSize: BigInt(data.length) };
       }
       if ((await store.missing([resource.digest])).length === 0) return { committedSize: completeSize(resource) };

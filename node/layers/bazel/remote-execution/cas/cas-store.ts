@@ -9,7 +9,7 @@ import {
   formatDigest,
   isEmptyBlob,
 } from '../../../../../src/content/cas/digest.ts';
-import type { HeldBlob } from '../../../../blobs/api/blob-store.ts';
+import { type HeldBlob, NO_RETENTION } from '../../../../blobs/api/blob-store.ts';
 import type { BlobHost } from '../../../../blobs/blob-host.ts';
 import { type ByteRange, gather } from '../../../../blobs/bytes/blob-bytes.ts';
 import { digester } from '../../../../blobs/bytes/blob-hash.ts';
@@ -23,10 +23,13 @@ export interface CasStore {
    */
   missing(digests: readonly Digest[]): Promise<readonly Digest[]>;
   /**
-   * @param project whose share of the space it uses until it is complete, for a source that a client controls
+   * For a source that no client can delay.
+   * @param project that the blob is charged to
    * @throws Rejection `hashMismatch`, `tooLarge`, `storageFull`; Fault `diskFull`; the errors of the source
    */
-  put(digest: Digest, source: AsyncIterable<Uint8Array>, project?: string): Promise<void>;
+  put(digest: Digest, source: AsyncIterable<Uint8Array>, project: string): Promise<void>;
+  /** Like `put`, for a source that a client controls. It counts among the unfinished uploads of the project. */
+  upload(digest: Digest, source: AsyncIterable<Uint8Array>, project: string): Promise<void>;
   /** @throws Rejection `notFound`, also when the size differs; `invalidRequest` for a range beyond the end */
   read(digest: Digest, range?: ByteRange): Promise<AsyncIterable<Uint8Array>>;
   /** The whole blob, for small ones. @throws as `read`; Rejection `tooLarge` */
@@ -36,16 +39,25 @@ export interface CasStore {
 }
 
 /** Clients keep their copies and are notified when a blob is missing, so `written` is sufficient. */
-const PUT = { keepUntil: null, acknowledge: 'written' } as const;
+const PUT = { keepUntil: NO_RETENTION, acknowledge: 'written' } as const;
+
+interface SmallPut extends HeldBlob {
+  readonly project: string;
+}
 
 /**
  * The blobs of the cluster as the Remote Execution API defines them: a blob whose size differs from the digest does not
  * exist.
  */
 export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'folders'>): CasStore {
+  async function putTogether(blobs: readonly SmallPut[]): Promise<void> {
+    const byProject = Map.groupBy(blobs, ({ project }) => project);
+    await Promise.all(Array.from(byProject, ([project, own]) => host.putMany(own, { ...PUT, project })));
+  }
+
   // Small blobs that arrive in one turn of the event loop are stored together, whichever calls they come from. Without
   // this, 16 clients write 14 % fewer blobs of 1 kB per second.
-  const smallPuts = new Batcher((blobs: readonly HeldBlob[]) => host.putMany(blobs, PUT), {
+  const smallPuts = new Batcher(putTogether, {
     gather: nextTurn,
     select: oldestWithin({ items: BLOB_LIMITS.batchBlobs, bytes: BLOB_LIMITS.batchBytes }, ({ bytes }) => bytes.length),
     // A member that is slow to accept one batch must not delay the next.
@@ -84,11 +96,15 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
       const bytes = exactly(digest, source);
       const name = toBlobName(digest);
       if (isEmptyBlob(digest)) for await (const _ of bytes);
-      else if (digest.size <= BLOB_LIMITS.shortBytes && project === undefined) {
-        await smallPuts.add({ name, bytes: await gather(name, bytes, digest.size) });
-      }
+      else if (digest.size > BLOB_LIMITS.shortBytes)
+        await host.put(name, bytes, { ...PUT, size: sizeToReserve(digest), project });
+      else await smallPuts.add({ name, bytes: await gather(name, bytes, digest.size), project });
+    },
+    async upload(digest, source, project) {
+      const bytes = exactly(digest, source);
+      if (isEmptyBlob(digest)) for await (const _ of bytes);
       // Space is reserved for the bytes that arrive, not for the announced size.
-      else await host.put(name, bytes, { ...PUT, size: sizeToReserve(digest), project });
+      else await host.put(toBlobName(digest), bytes, { ...PUT, keepUntil: null, size: sizeToReserve(digest), project });
     },
     read,
     async readWhole(digest) {

@@ -31,12 +31,12 @@ for (let byte = 0; byte < 256; byte += 1) {
  * @returns the chunks in order
  * @throws as `CasStore.read`, `CasStore.put`
  */
-export async function splitBlob(store: CasStore, whole: Digest): Promise<readonly Digest[]> {
+export async function splitBlob(store: CasStore, whole: Digest, project: string): Promise<readonly Digest[]> {
   const digestOf = await digester(whole.function);
   const chunks: Digest[] = [];
   for await (const bytes of cutIntoChunks(await store.read(whole))) {
     const digest = digestOf(bytes);
-    if (digest.hash !== whole.hash) await store.put(digest, singleChunk(bytes));
+    if (digest.hash !== whole.hash) await store.put(digest, singleChunk(bytes), project);
     chunks.push(digest);
   }
   return chunks;
@@ -45,7 +45,7 @@ export async function splitBlob(store: CasStore, whole: Digest): Promise<readonl
 /**
  * Concatenates existing blobs into a new one.
  * @param whole the expected digest, or null to compute it
- * @throws as `CasStore.put` when the chunks do not match the digest; Rejection `notFound` for a missing chunk
+ * @throws as `CasStore.upload` when the chunks do not match the digest; Rejection `notFound` for a missing chunk
  */
 export async function spliceBlob(
   store: CasStore,
@@ -55,7 +55,7 @@ export async function spliceBlob(
 ): Promise<Digest> {
   if (whole !== null && (await store.missing([whole])).length === 0) return whole;
   const digest = whole ?? (await digestOfChunks(store, chunks, by));
-  await store.put(digest, readChunks(store, chunks), project);
+  await store.upload(digest, readChunks(store, chunks), project);
   return digest;
 }
 

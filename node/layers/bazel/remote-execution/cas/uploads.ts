@@ -15,12 +15,12 @@ export interface UploadsOptions {
  * Resumable uploads of blobs: an interrupted upload can continue in another call. Nothing is kept of an aborted one.
  */
 export class Uploads {
-  readonly #store: Pick<CasStore, 'put'>;
+  readonly #store: Pick<CasStore, 'upload'>;
   readonly #options: UploadsOptions;
   readonly #uploads = new Map<string, Upload>();
   readonly #shares = new Shares();
 
-  constructor(store: Pick<CasStore, 'put'>, options: UploadsOptions) {
+  constructor(store: Pick<CasStore, 'upload'>, options: UploadsOptions) {
     this.#store = store;
     this.#options = options;
   }
@@ -36,7 +36,7 @@ export class Uploads {
       throw new Fault('overloaded', 'too many uploads are in progress (grpcUploads)');
     }
     const upload = new Upload(this.#options.idleMs);
-    const done = this.#store.put(digest, upload.pieces(), project);
+    const done = this.#store.upload(digest, upload.pieces(), project);
     const end = (): void => {
       this.#uploads.delete(name);
       this.#shares.add(project, -1);

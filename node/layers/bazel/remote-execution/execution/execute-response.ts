@@ -4,6 +4,7 @@ import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import type { AttemptView, JobView } from '../../../../../src/api/views/views.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
 import type { DigestFunction } from '../../../../../src/content/cas/digest.ts';
+import { DEFAULT_NAME } from '../../../../../src/jobs/plan.ts';
 import { singleChunk } from '../../../../platform/streams/single-chunk.ts';
 import type { FollowedJob } from '../../../../server/service/jobs/job-service.ts';
 import { missingInputOf } from '../../../../worker/files/file-failures.ts';
@@ -99,9 +100,10 @@ async function buildResult(
   const attempt = job.attempts.at(-1);
   if (attempt === undefined) return create(ActionResultSchema);
   const { workingDirectory } = command;
+  const { project = DEFAULT_NAME } = job.spec;
   const wroteNothing = attempt.startedAt === null || job.isSilent === true;
   const [files, output] = await Promise.all([
-    outputFilesOf(store, attempt.outputs, { paths: outputPathsOf(command), workingDirectory }),
+    outputFilesOf(store, attempt.outputs, { paths: outputPathsOf(command), workingDirectory, project }),
     wroteNothing ? null : core.output(job.id as JobId, attempt.attempt, GRPC_LIMITS.outputBytes),
   ]);
   const result = create(ActionResultSchema, files);
@@ -111,7 +113,7 @@ async function buildResult(
   for (const name of ['stdout', 'stderr'] as const) {
     // A short output is part of the result, a longer one is stored as a blob.
     if (output[name].length <= GRPC_LIMITS.inlineBytes) result[`${name}Raw`] = output[name];
-    else result[`${name}Digest`] = await storeOutput(store, output[name], digest.function);
+    else result[`${name}Digest`] = await storeOutput(store, output[name], digest.function, project);
   }
   return result;
 }
@@ -123,9 +125,9 @@ function shellExitCode({ exitCode, signal }: AttemptView): number {
   return number === undefined ? 1 : 128 + number;
 }
 
-async function storeOutput(store: CasStore, bytes: Uint8Array, by: DigestFunction) {
+async function storeOutput(store: CasStore, bytes: Uint8Array, by: DigestFunction, project: string) {
   const digest = await digestOfBytes(bytes, by);
-  await store.put(digest, singleChunk(bytes));
+  await store.put(digest, singleChunk(bytes), project);
   return create(DigestSchema, toDigestMessage(digest));
 }
 

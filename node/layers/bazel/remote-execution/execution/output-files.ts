@@ -25,18 +25,25 @@ interface OutputFolder {
   readonly digest: BlobName;
 }
 
+interface DeclaredOutputs {
+  /** Relative to the working directory. */
+  readonly paths: readonly string[];
+  readonly workingDirectory: string;
+  /** That of the action. */
+  readonly project: string;
+}
+
 /** Field numbers of the message Tree. */
 const TREE = { root: 1, children: 2 } as const;
 
 /**
  * The existing outputs of an action in the form of an ActionResult. Symbolic links are listed in both fields, for
  * clients of any version.
- * @param paths relative to the working directory
  */
 export async function outputFilesOf(
   store: CasStore,
   outputs: Outputs | null,
-  { paths, workingDirectory }: { readonly paths: readonly string[]; readonly workingDirectory: string },
+  { paths, workingDirectory, project }: DeclaredOutputs,
 ): Promise<MessageInitShape<typeof ActionResultSchema>> {
   if (outputs === null) return {};
   const find = finderIn(store, parseName(outputs.rootDigest));
@@ -53,7 +60,7 @@ export async function outputFilesOf(
   const found = { outputFiles, outputSymlinks: symlinks, outputFileSymlinks: symlinks };
   if (folders.length === 0) return found;
   const outputDirectories = await Readable.from(folders)
-    .map(async ({ path, digest }: OutputFolder) => ({ path, ...(await treeBelow(store, digest)) }), {
+    .map(async ({ path, digest }: OutputFolder) => ({ path, ...(await treeBelow(store, digest, project)) }), {
       concurrency: GRPC_LIMITS.batchConcurrency,
     })
     .toArray();
@@ -86,7 +93,7 @@ async function entriesOf(store: CasStore, folder: BlobName): Promise<ReadonlyMap
 }
 
 /** Builds the message Tree of a folder from the stored bytes of each directory, because clients hash them again. */
-async function treeBelow(store: CasStore, folder: BlobName) {
+async function treeBelow(store: CasStore, folder: BlobName, project: string) {
   const writer = new BinaryWriter();
   const seen = new Set([folder.hash]);
   const left: BlobName[] = [folder];
@@ -103,6 +110,6 @@ async function treeBelow(store: CasStore, folder: BlobName) {
   }
   const tree = writer.finish();
   const digest: Digest = await digestOfBytes(tree, folder.function);
-  await store.put(digest, singleChunk(tree));
+  await store.put(digest, singleChunk(tree), project);
   return { treeDigest: toDigestMessage(digest), rootDirectoryDigest: toDigestMessage({ ...folder, size: rootSize }) };
 }

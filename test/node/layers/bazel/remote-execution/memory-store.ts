@@ -25,6 +25,10 @@ export class MemoryStore implements CasStore {
     this.#blobs.set(digest.hash, Buffer.concat(await Array.fromAsync(source)));
   }
 
+  async upload(digest: Digest, source: AsyncIterable<Uint8Array>): Promise<void> {
+    await this.put(digest, source);
+  }
+
   async read(digest: Digest): Promise<AsyncIterable<Uint8Array>> {
     const bytes = await this.readWhole(digest);
     return (async function* () {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { HeldBlob } from '../../../../../../node/blobs/api/blob-store.ts';
+import type { BatchOptions, HeldBlob } from '../../../../../../node/blobs/api/blob-store.ts';
 import { BLOB_LIMITS } from '../../../../../../node/blobs/bytes/limits.ts';
 import { blobsService } from '../../../../../../node/layers/bazel/remote-execution/cas/blobs-service.ts';
 import { casStore } from '../../../../../../node/layers/bazel/remote-execution/cas/cas-store.ts';
@@ -9,17 +9,20 @@ import { nameOf } from '../../../../blobs/support.ts';
 
 function setUp() {
   const batches: (readonly HeldBlob[])[] = [];
+  const charged: string[] = [];
   const disk = { isFull: false };
-  async function putMany(blobs: readonly HeldBlob[]): Promise<void> {
+  async function putMany(blobs: readonly HeldBlob[], { project }: BatchOptions): Promise<void> {
     if (disk.isFull) throw new Fault('diskFull', 'the disk is full');
     batches.push(blobs);
+    charged.push(`${project}: ${blobs.length}`);
   }
   const { batchUpdateBlobs } = blobsService(casStore({ putMany } as never));
-  async function update(requests: readonly object[]): Promise<readonly unknown[]> {
-    const { responses = [] } = await batchUpdateBlobs({ requests, digestFunction: 0 } as never, {} as never);
+  async function update(requests: readonly object[], project = 'web'): Promise<readonly unknown[]> {
+    const call = { identity: { project, scopes: [] } };
+    const { responses = [] } = await batchUpdateBlobs({ requests, digestFunction: 0 } as never, call as never);
     return responses.map((response) => response.status?.code);
   }
-  return { batches, disk, update };
+  return { batches, charged, disk, update };
 }
 
 function blob(text: string, sent = text): object {
@@ -32,6 +35,12 @@ it('a wrong blob is not stored, and does not affect those that arrive with it', 
   const codes = await update([blob('a'), blob('b', 'c'), blob('d', 'dd'), blob('e')]);
   expect(codes).toEqual([status.OK, status.INVALID_ARGUMENT, status.INVALID_ARGUMENT, status.OK]);
   expect(batches.flat().map(({ bytes }) => Buffer.from(bytes).toString())).toEqual(['a', 'e']);
+});
+
+it('blobs that arrive together are charged to the projects of their calls', async () => {
+  const { charged, update } = setUp();
+  await Promise.all([update([blob('a')], 'web'), update([blob('b')], 'shop'), update([blob('c')], 'web')]);
+  expect(charged).toEqual(['web: 2', 'shop: 1']);
 });
 
 it('every call learns that a shared write has failed, and later ones are not affected', async () => {

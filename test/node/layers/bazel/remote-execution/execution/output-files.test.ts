@@ -20,7 +20,7 @@ it('reads a folder once, however many outputs it contains', async () => {
   const files = paths.map((path) => ({ kind: 'file' as const, path, digest, executable: false, mode: null }));
   const { root } = buildTree(files, (bytes) => store.add(bytes));
   const outputs = { rootDigest: formatName(root), entries: 101, bytes: 700 };
-  const declared = { paths: [...paths, 'out/none', 'out/0/below'], workingDirectory: '' };
+  const declared = { paths: [...paths, 'out/none', 'out/0/below'], workingDirectory: '', project: 'web' };
   const { outputFiles } = await outputFilesOf(store, outputs, declared);
   expect(outputFiles?.map(({ path }) => path)).toEqual(paths);
   expect(store.reads).toBe(2);
