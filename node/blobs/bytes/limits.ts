@@ -164,10 +164,9 @@ export const BLOB_LIMITS = {
   /** The same for small blobs. */
   smallCopiesAtOnce: 64,
 
-  /** Concurrent repair copies of large blobs and of batches of small ones, and their total rate. */
+  /** Concurrent repair copies of large blobs and of batches of small ones. */
   repairsAtOnce: 2,
   repairBatchesAtOnce: 8,
-  repairBytesPerSecond: 32 * MIB,
   /** A repair copy that met client puts or reads is followed by a pause of this many times its duration, up to a limit. */
   repairYieldFactor: 2,
   repairYieldMs: 10_000,

@@ -1,13 +1,12 @@
 import type { Logger } from 'pino';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
-import { sleep, sleepOrAbort } from '../../../src/async/sleep.ts';
+import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { wantedHolders } from '../../../src/content/cas/placement.ts';
-import { RateLimiter } from '../../platform/rate-limiter.ts';
 import type { BatchOptions } from '../api/blob-store.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
@@ -17,6 +16,7 @@ import type { Holding } from '../peers/bulk-messages.ts';
 import type { Holders } from '../peers/holders.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { CopyCount } from './durability.ts';
+import { RepairPace } from './repair-pace.ts';
 
 export interface RepairDependencies {
   readonly self: NodeId;
@@ -69,7 +69,7 @@ interface Copy {
 export class Repair {
   readonly #dependencies: RepairDependencies;
   readonly #options: RepairOptions;
-  readonly #rate: RateLimiter;
+  readonly #pace: RepairPace;
   readonly #semaphore: Semaphore;
   readonly #noted = new Map<string, BlobName>();
   readonly #lost = new Map<string, BlobName>();
@@ -91,7 +91,7 @@ export class Repair {
   constructor(dependencies: RepairDependencies, options: RepairOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
-    this.#rate = new RateLimiter(dependencies.clock, { everyMs: 1000 / options.limits.repairBytesPerSecond, burst: 1 });
+    this.#pace = new RepairPace({ ...dependencies, signal: this.#stopping.signal }, options.limits);
     this.#semaphore = new Semaphore(options.limits.repairsAtOnce);
   }
 
@@ -273,19 +273,12 @@ export class Repair {
     });
     const batches = [...alike.values()].flatMap((copies) => [...inBatches(copies, ({ blob }) => blob.size)]);
     const transfer = async (copies: readonly Copy[]): Promise<void> => {
-      if (!(await this.#transfer(copies))) for (const { blob } of copies) incomplete.add(blob.name);
+      const isCopied = await this.#pace.run(() => this.#transfer(copies));
+      if (!isCopied) for (const { blob } of copies) incomplete.add(blob.name);
     };
-    if (batches.length > 0) await this.#waitForIdle();
     const { repairBatchesAtOnce } = this.#options.limits;
     await forEachAtOnce(batches, repairBatchesAtOnce, transfer);
-    await Promise.all(
-      large.map((copy) =>
-        this.#semaphore.run(async () => {
-          await this.#waitForIdle();
-          await transfer([copy]);
-        }),
-      ),
-    );
+    await Promise.all(large.map((copy) => this.#semaphore.run(() => transfer([copy]))));
     await this.#removeSurplus(
       wanted.filter(({ blob, at }) => at.length > 0 && !at.includes(self) && !incomplete.has(blob.name)),
     );
@@ -347,8 +340,6 @@ export class Repair {
     const { blob, to } = first;
     const keepUntil = first.keeping.keepUntil && Math.max(...copies.map((copy) => copy.keeping.keepUntil ?? 0));
     const keeping = { ...first.keeping, keepUntil };
-    const delayMs = this.#rate.reserve(copies.reduce((sum, copy) => sum + copy.blob.size, 0));
-    if (delayMs > 0) await sleep(delayMs);
     try {
       let made = 1;
       if (this.#isSmall(first)) {
@@ -366,13 +357,6 @@ export class Repair {
       logger.info(fields, 'a blob could not be replicated; it will be retried');
       return false;
     }
-  }
-
-  /** Client requests have priority, up to a maximum delay. */
-  async #waitForIdle(): Promise<void> {
-    const { clock, active } = this.#dependencies;
-    const until = clock() + this.#options.limits.repairYieldMs;
-    while (active() > 0 && clock() < until && !this.#isStopped()) await sleep(10);
   }
 
   /** Removes copies that this node need not hold, after the holders have confirmed that theirs stay. */
