@@ -4,7 +4,7 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { type ContentName, IMAGE_SPACE, nameKey } from '../../../src/content/content-name.ts';
 import type { RepositoryLinks } from '../../../src/content/images/manifest-links.ts';
 import { canonicalName, pathOfImage } from '../../../src/content/images/repository.ts';
-import { findUnusedImage, imageExpiryOf, type UnusedReason } from '../../../src/state/content/unused-images.ts';
+import { findUnusedImage, imageExpiryOf, type UnusedReason } from '../../../src/state/images/unused-images.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { Replica } from '../replica/replica.ts';
 

@@ -14,7 +14,7 @@ import {
   resultsNamedBy,
   type UpdateTestRunCommand,
 } from '../../../src/state/commands/test-runs.ts';
-import { restoredWith } from '../../../src/state/content/replaced-images.ts';
+import { restoredWith } from '../../../src/state/images/replaced-images.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import { isExempt, type Need, type StorageLimits } from '../../blobs/needed/needs.ts';

@@ -1,8 +1,8 @@
 import { type Identity, SYSTEM } from '../../../src/access/auth.ts';
 import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import { type ContentName, nameKey, needsRenewal } from '../../../src/content/content-name.ts';
-import { manifestOf } from '../../../src/state/content/replaced-images.ts';
-import { unrecordedMs } from '../../../src/state/content/unused-images.ts';
+import { manifestOf } from '../../../src/state/images/replaced-images.ts';
+import { unrecordedMs } from '../../../src/state/images/unused-images.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
 import type { StateAccess } from './state-access.ts';
 

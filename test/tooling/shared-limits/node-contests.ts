@@ -203,7 +203,7 @@ async function mirrorFetches(): Promise<Contest> {
 
 async function grpcUploads(): Promise<Contest> {
   const trap = new Trap();
-  const store = { put: () => trap.enter(), has: async () => false, missing: async (all: unknown) => all };
+  const store = { upload: () => trap.enter(), has: async () => false, missing: async (all: unknown) => all };
   const { write } = byteStreamService(store as unknown as CasStore, {} as LogStreams);
   let count = 0;
   return {
