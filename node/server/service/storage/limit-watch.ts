@@ -94,7 +94,6 @@ export class LimitWatch {
 
   /** For a client that wants the present values. @throws Fault as `measureAll` */
   async refresh(): Promise<void> {
-    this.#evaluate();
     await this.#exactMeasurement.get();
   }
 

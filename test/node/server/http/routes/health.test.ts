@@ -143,6 +143,8 @@ describe('the description of the API', () => {
       'GET /v1/secrets',
       'GET /v1/session',
       'GET /v1/stats',
+      'GET /v1/storage',
+      'GET /v1/storage/warnings',
       'GET /v1/test-runs',
       'GET /v1/test-runs/history',
       'GET /v1/test-runs/{id}',
