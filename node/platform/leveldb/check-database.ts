@@ -35,8 +35,8 @@ export interface OpeningScope {
 }
 
 export const ALL_TABLES: OpeningScope = { ranges: [], bytes: Infinity };
-/** So much takes about a tenth of a second. */
-export const OPENING_BYTES = 128 * 1024 * 1024;
+/** So much adds about a fifth of a second to a start. */
+export const OPENING_BYTES = 32 * 1024 * 1024;
 
 /** Verifies a closed database, if the folder has one. @throws Fault `corrupt`; a system error */
 export async function checkBeforeOpening(folder: string, scope: OpeningScope): Promise<void> {

@@ -46,8 +46,10 @@ export async function withLastSettings(
     if (isRestart) return result(mergeSources(last, given), 'used', await readPrevious(dataDir));
     return result(given, 'replaced', last);
   } catch (error) {
-    if (isRestart || !(error instanceof Rejection)) throw error;
-    return result(given, 'unknown');
+    if (!(error instanceof Rejection)) throw error;
+    if (!isRestart) return result(given, 'unknown');
+    const repair = 'Correct the file, or give all settings of this node again';
+    throw new Rejection(error.code, `${error.message}. ${repair}`, error.details);
   }
 }
 

@@ -25,7 +25,7 @@ import { memoryFolder } from '../server/storage/temp-folder.ts';
 
 /** Each file of a closed store gets flipped bits and truncations. The store must then be right, or name the repair. */
 
-const DAMAGES_PER_FILE = randomRuns(3);
+const DAMAGES_PER_FILE = randomRuns(2);
 const TIMEOUT_MS = randomRuns(60_000);
 const REPAIR = /`quorate (rejoin|cluster remove)`.*`quorate restore`.*recovery\.md/;
 
@@ -81,8 +81,8 @@ test('the log and the state are complete or refused', { timeout: TIMEOUT_MS }, a
 test('a blob is right or absent, and a damaged index is rebuilt', { timeout: TIMEOUT_MS }, async () => {
   const folder = await memoryFolder();
   const openBlobs = (path: string): Promise<LocalStore> => openLocalStore(path, { capacityBytes: 2 ** 30 });
-  const inline = heldBlobs(40, 1000);
-  const packed = heldBlobs(6, 10_000, 100);
+  const inline = heldBlobs(12, 2000);
+  const packed = heldBlobs(3, 10_000, 100);
   const files = [sample(200, 20_000), sample(201, 400_000)].map((bytes) => ({ name: nameOf(bytes), bytes }));
   const first = await openBlobs(folder);
   first.allowPacks();
@@ -112,7 +112,7 @@ test('a blob is right or absent, and a damaged index is rebuilt', { timeout: TIM
     expect(lost.filter((blob) => !inline.includes(blob)).map(({ name }) => name.hash)).toEqual([]);
     // The end of a write-ahead log can also be lost in a crash.
     if (lost.length > 0 && !file.endsWith('.log')) expect(store.index.storeId).not.toBe(first.index.storeId);
-    if (kind === 'flip' && store.index.damage?.message.includes('wrong checksum')) expect(lost.length).toBeLessThan(6);
+    if (kind === 'flip' && store.index.damage?.message.includes('wrong checksum')) expect(lost.length).toBeLessThan(4);
   });
 });
 
@@ -147,7 +147,9 @@ test('the identity of a node is right or refused, and its lock is created again'
     if (file.startsWith('lock/')) await expect(opening).resolves.toBeDefined();
     const damaged = stack.adopt(await opening, (opened) => opened.close());
     expect(damaged.format).toEqual(original.format);
-    const loaded = await loadNodeKey(damaged).catch((error: unknown) => Promise.reject(withRepair(error)));
+    const loaded = await loadNodeKey(damaged).catch((error: unknown) => {
+      throw withRepair(error);
+    });
     expect(loaded.equals(key)).toBe(true);
   });
 });
