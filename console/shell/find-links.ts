@@ -28,7 +28,7 @@ const PLACES: readonly { kind: ObjectKind; noun: string; scope?: Scope; hrefOf: 
 export async function findLinks(text: string, signal: AbortSignal): Promise<readonly Link[]> {
   await sleep(TYPING_PAUSE_MS, { signal });
   const places = PLACES.filter(({ scope }) => (scope === undefined ? canSomewhere('jobs:read') : can(scope)))
-    // A search reads all jobs, so names are left to their list, which shows a page at a time.
+    // Many jobs share a name, so names are left to their list, which shows a page at a time.
     .filter(({ kind }) => kind !== 'job' || isUuidEnd(text));
   const found = places.map(async ({ kind, noun, hrefOf }) =>
     (await findObjects(client, kind, text, { signal }))

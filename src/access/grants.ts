@@ -195,6 +195,6 @@ function isNarrower(wide: readonly string[] | undefined, narrow: readonly string
   return wide === undefined || (narrow !== undefined && narrow.every((name) => isAmong(wide, name)));
 }
 
-function hasScope({ scopes }: Grant, needed: Scope): boolean {
+export function hasScope({ scopes }: Grant, needed: Scope): boolean {
   return (scopes as readonly Scope[]).includes(needed);
 }

@@ -4,7 +4,7 @@
 export const OBJECT_KINDS = ['job', 'group', 'pipeline', 'test run', 'build', 'runner', 'member', 'token'] as const;
 export type ObjectKind = (typeof OBJECT_KINDS)[number];
 
-const SHORT_ID_LENGTH = 8;
+export const SHORT_ID_LENGTH = 8;
 /** Shorter beginnings are too easily typed by mistake. */
 const PREFIX_MIN = 4;
 const GENERATED_IDS = /\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|12D3KooW\w{8,44}|w-[0-9a-f]{20})\b/g;

@@ -162,13 +162,26 @@ async function* likelyJobs(client: QuorateClient, text: string, call: CallOption
     }
   }
   const limit = LIMITS.listMax;
-  try {
-    if (isUuidEnd(text)) return yield* listJobs(client, { search: text, limit }, call);
-  } catch (error) {
-    // Nodes of version 0.2 cannot search.
-    if (!(error instanceof ApiError && error.problem.status === 400)) throw error;
+  if (isUuidEnd(text) && !(yield* listIfKnown(client, { shortId: text, limit }, call))) {
+    // Nodes before version 0.5 can only search, which also finds names. Those of version 0.2 cannot do that either.
+    if (yield* listIfKnown(client, { search: text, limit }, call)) return;
   }
   yield* listJobs(client, { name: text, limit }, call);
+}
+
+/** Returns false if the node does not know a filter. */
+async function* listIfKnown(
+  client: QuorateClient,
+  query: JobQuery,
+  call: CallOptions,
+): AsyncGenerator<Candidate, boolean> {
+  try {
+    yield* listJobs(client, query, call);
+    return true;
+  } catch (error) {
+    if (error instanceof ApiError && error.problem.status === 400) return false;
+    throw error;
+  }
 }
 
 async function* listJobs({ jobs }: QuorateClient, query: JobQuery, call: CallOptions): AsyncGenerator<Candidate, void> {

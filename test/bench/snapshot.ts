@@ -8,7 +8,7 @@ import { withCluster } from './support/measured-cluster.ts';
 import { cutLog, plantJobs } from './support/planted-data.ts';
 import type { Table } from './support/table.ts';
 
-const JOBS = 1_000_000;
+const JOBS = 300_000;
 const BYTES_OF_MIB = 2 ** 20;
 
 /** A node joins a cluster of one whose log is compacted; its own log shows what arrived and when. */
@@ -23,7 +23,7 @@ export const snapshot: Table = {
     await withCluster(run, { size: 1 }, async (cluster) => {
       const leader = cluster.node(0);
       await leader.stop();
-      await plantJobs(leader.dataDir, count, 'succeeded');
+      await plantJobs(leader.dataDir, count, 'history');
       await cutLog(leader.dataDir);
       await cluster.restart(leader);
       for (let round = 1; round <= run.rounds; round += 1) await measureJoin(cluster, leader, figures);

@@ -1,17 +1,25 @@
 import type { JobId } from '../../../src/base/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { decodeRecord } from '../../../src/state/codec.ts';
-import type { JobsAmong } from './ports.ts';
-import type { Row, StateDatabase } from './state-database.ts';
-import { readRows } from './state-database.ts';
-import { jobIdOf, rowsAmong } from './state-index.ts';
+import { type IdSet, type WalkedId, walkIds } from './id-walk.ts';
+import { candidatesOf, ofProperty, type SearchContext } from './job-search.ts';
+import type { Candidate, JobsAmong, JobSearch } from './ports.ts';
+import { readRows, type Row, type Snapshot, type StateDatabase } from './state-database.ts';
 import { FINAL_JOB_PREFIX, TABLE_PREFIXES } from './state-keys.ts';
 
 /** Rows of the first read. It is small because most lists are short pages of the newest jobs. */
 const FIRST_STEP = 32;
 const LAST_STEP = 256;
-/** Keys of the last reads. They are much smaller than rows. */
-const LAST_KEYS = 1024;
+
+/** The UTF-8 of the only other characters whose lower case contains an ASCII letter: the kelvin sign, and İ. */
+const LOWER_TO_ASCII = ['\u212A', '\u0130'].map((character) => Buffer.from(character).toString('latin1'));
+
+/** Decides how the job of an id is obtained. */
+interface Loading extends Pick<JobSearch, 'live'> {
+  readonly isWorthDecoding: (stored: Uint8Array) => boolean;
+}
+
+const AS_STORED: Loading = { live: new Map(), isWorthDecoding: () => true };
 
 /** Live and final jobs as they are now, merged, newest id first; only ids below `before`. */
 export async function* mergedJobs(database: StateDatabase, before: string | null): AsyncGenerator<Job> {
@@ -26,43 +34,81 @@ export async function* mergedJobs(database: StateDatabase, before: string | null
   }
 }
 
-/** The IDs of live jobs as they are now, newest first; in batches; only those below `before`. */
-export async function* liveJobIds(database: StateDatabase, before: string | null): AsyncGenerator<readonly JobId[]> {
-  const { step, ...range } = newestFirst(TABLE_PREFIXES.job, before);
-  const keys = database.keys({ ...range, fillCache: false });
-  try {
-    for (let size: number = step; ; size = Math.min(size * 2, LAST_KEYS)) {
-      const some = await keys.nextv(size);
-      if (some.length === 0) return;
-      yield some.map(jobIdOf);
-    }
-  } finally {
-    await keys.close();
-  }
-}
-
 /** Live and final jobs that share a property, found by the index, newest ID first; only ids below `before`. */
 export async function* jobsAmong(
   database: StateDatabase,
   among: JobsAmong,
   before: string | null,
 ): AsyncGenerator<Job> {
-  const letters = among.by === 'finalState' ? [FINAL_JOB_PREFIX] : [FINAL_JOB_PREFIX, TABLE_PREFIXES.job];
+  for await (const { job } of readCandidates(database, ofProperty(among), before, AS_STORED)) {
+    if (job !== null) yield job;
+  }
+}
+
+/** See `StateStore.candidates`. */
+export function searchJobs(
+  database: StateDatabase,
+  search: JobSearch,
+  context: SearchContext,
+  before: string | null,
+): AsyncGenerator<Candidate> {
+  const loading = { live: search.live, isWorthDecoding: wordCheck(search.filter.search) };
+  return readCandidates(database, candidatesOf(search, context), before, loading);
+}
+
+/**
+ * No index helps to find words. A record holds its texts in UTF-8, though, so its bytes show whether it may contain an
+ * ASCII word. That takes a fraction of the time of decoding it.
+ */
+function wordCheck(search = ''): Loading['isWorthDecoding'] {
+  const words = search.toLowerCase().split(/\s+/);
+  const [longest] = words.filter((word) => /^[!-~]+$/.test(word)).toSorted((a, b) => b.length - a.length);
+  if (longest === undefined) return () => true;
+  const pattern = new RegExp([RegExp.escape(longest), ...LOWER_TO_ASCII].join('|'), 'i');
+  return ({ buffer, byteOffset, length }) => pattern.test(Buffer.from(buffer, byteOffset, length).toString('latin1'));
+}
+
+async function* readCandidates(
+  database: StateDatabase,
+  set: IdSet,
+  before: string | null,
+  loading: Loading,
+): AsyncGenerator<Candidate> {
   const snapshot = database.snapshot();
-  const rows = database.keys({ ...rowsAmong(among, before), reverse: true, fillCache: false, snapshot });
   try {
-    for (let step = FIRST_STEP; ; step = Math.min(step * 2, LAST_STEP)) {
-      const some = await rows.nextv(step);
-      if (some.length === 0) return;
-      const ids = some.map(jobIdOf);
-      const keys = ids.flatMap((id) => letters.map((letter) => letter + id));
-      for (const value of await database.getMany(keys, { snapshot, fillCache: false })) {
-        if (value !== undefined) yield decodeRecord('job', value);
-      }
+    let step = FIRST_STEP;
+    let walked: WalkedId[] = [];
+    for await (const one of walkIds({ database, snapshot }, set, before)) {
+      if (walked.push(one) < step) continue;
+      yield* load(database, snapshot, walked, loading);
+      walked = [];
+      step = Math.min(step * 2, LAST_STEP);
     }
+    yield* load(database, snapshot, walked, loading);
   } finally {
-    await rows.close();
     await snapshot.close();
+  }
+}
+
+async function* load(
+  database: StateDatabase,
+  snapshot: Snapshot,
+  walked: readonly WalkedId[],
+  { live, isWorthDecoding }: Loading,
+): AsyncGenerator<Candidate> {
+  const inMemory = new Map(walked.filter(({ isInSet }) => isInSet).map(({ id }) => [id, live.get(id)]));
+  const stored = new Map<JobId, Uint8Array>();
+  for (const prefix of [FINAL_JOB_PREFIX, TABLE_PREFIXES.job]) {
+    const missing = [...inMemory.keys()].filter((id) => inMemory.get(id) === undefined && !stored.has(id));
+    if (missing.length === 0) break;
+    const keys = missing.map((id) => prefix + id);
+    const values = await database.getMany(keys, { snapshot, fillCache: false });
+    for (const [at, id] of missing.entries()) if (values[at] !== undefined) stored.set(id, values[at]);
+  }
+  for (const { id } of walked) {
+    const bytes = stored.get(id);
+    const isDecoded = bytes !== undefined && isWorthDecoding(bytes);
+    yield { id, job: isDecoded ? decodeRecord('job', bytes) : (inMemory.get(id) ?? null) };
   }
 }
 

@@ -1,4 +1,5 @@
 import type { AuditEntry } from '../../../src/access/audit/entry.ts';
+import type { JobFilter } from '../../../src/api/endpoints/jobs.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { PersistRequest } from '../../../raft/effects.ts';
 import type { Entry, HardState, Index, SnapshotMeta } from '../../../raft/types.ts';
@@ -39,6 +40,20 @@ export type JobsAmong =
   /** Any project or queue except the default one. */
   | { readonly by: 'project' | 'queue'; readonly value: string };
 
+export interface JobSearch {
+  readonly filter: JobFilter;
+  /** Limits the search to these projects, which are written as in a grant. Absent: all. */
+  readonly projects?: readonly string[];
+  /** The live jobs in memory. They are newer than the stored ones, and need not be decoded. */
+  readonly live: ReadonlyMap<JobId, Job>;
+}
+
+export interface Candidate {
+  readonly id: JobId;
+  /** Null: the search has excluded the job without decoding it. */
+  readonly job: Job | null;
+}
+
 /** The index data of a final job, which is known without reading the job. */
 export interface KeptJob {
   readonly id: JobId;
@@ -68,8 +83,11 @@ export interface StateStore {
   jobs(before: string | null): AsyncIterable<Job>;
   /** Like `jobs`, but only jobs with this property. The cost does not depend on the number of other jobs. */
   jobsAmong(among: JobsAmong, before: string | null): AsyncIterable<Job>;
-  /** The IDs of live jobs, in the same order and in batches. The jobs themselves are in memory. */
-  liveJobIds(before: string | null): AsyncIterable<readonly JobId[]>;
+  /**
+   * Returns all jobs that a search wants, in the same order, and some that the caller must filter out. Each candidate
+   * takes a small amount of work, so the caller can limit the work by counting them.
+   */
+  candidates(search: JobSearch, before: string | null): AsyncIterable<Candidate>;
   /** Returns the final jobs whose retention time ends first, in that order, or those that follow `after`. */
   firstToExpire(limit: number, after?: KeptJob | null): Promise<readonly KeptJob[]>;
   /** Counts final jobs by reading all their index rows in steps, at some hundred thousand per second. */

@@ -23,7 +23,7 @@ import { FINAL_JOB_PREFIX, INDEX_ROWS, INDEX_VERSION_KEY, TABLE_PREFIXES, tableO
  *     #q · queue · NUL · job id                                                                   of named queues
  *     #i · label `invocation` · NUL · job id                                                      actions of a build
  *
- * The default project and queue have no rows: nearly all jobs belong to them, and every row costs time and space.
+ * Earlier versions keep these rows too. Further properties, such as the default project, are in job-terms.ts.
  */
 const INDEX_VERSION = 4;
 /** It has the same rows, but those of jobs that were retried and became final again can be missing. */
@@ -89,20 +89,16 @@ export function projectOfRow(key: string): string {
   return key.slice(INDEX_PREFIXES.project.length, -JOB_ID_LENGTH - 1);
 }
 
-/** Returns the range of index rows of jobs with a property, only with IDs below `before`. */
-export function rowsAmong(
-  { by, value }: JobsAmong,
-  before: string | null,
-): { readonly gte: string; readonly lt: string } {
-  const prefix = prefixOf(by, value);
-  return { gte: prefix, lt: prefix + (before === null || before > AFTER_IDS ? AFTER_IDS : before) };
+/** Returns what the keys of the jobs with a property begin with. */
+export function indexPrefix({ by, value }: JobsAmong): string {
+  return prefixOf(by, value);
 }
 
 function prefixOf(by: JobsAmong['by'], value: string): string {
   return `${INDEX_PREFIXES[by]}${value}\0`;
 }
 
-export function jobIdOf(key: string): JobId {
+function jobIdOf(key: string): JobId {
   return key.slice(-JOB_ID_LENGTH) as JobId;
 }
 

@@ -3,6 +3,7 @@ import type { Index } from '../../../raft/types.ts';
 import type { AuditEntry } from '../../../src/access/audit/entry.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { assert, AssertionError, Fault } from '../../../src/base/errors.ts';
+import type { JobId } from '../../../src/base/ids.ts';
 import { decodeRecord, type RecordFormat } from '../../../src/state/codec.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { ClusterRecord } from '../../../src/state/tables/records.ts';
@@ -10,7 +11,7 @@ import type { StateRecord } from '../../../src/state/tables/tables.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { DatabaseWatch } from '../../platform/leveldb/database-watch.ts';
 import { encodeDump } from './dump-codec.ts';
-import { jobsAmong, liveJobIds, mergedJobs } from './job-listing.ts';
+import { jobsAmong, mergedJobs, searchJobs } from './job-listing.ts';
 import { ANY_ROOM, type EnsureRoom } from './log-room.ts';
 import type { KeptJob, StateStore } from './ports.ts';
 import { withRepair } from './repair-advice.ts';
@@ -37,6 +38,7 @@ import { digestRows } from './state-digest.ts';
 import { findLiveState, finishSwitch, removeOtherStates } from './state-folder.ts';
 import { ensureIndex, KEPT_UNTIL_ROWS, keptJobOf, keptAfter, PROJECT_ROWS, projectOfRow } from './state-index.ts';
 import { ALL_RECORDS, APPLIED_KEY, databaseKey, FINAL_JOB_PREFIX, LIVE_RECORDS, recordOf } from './state-keys.ts';
+import { TermIndex } from './term-index.ts';
 
 /** Records encoded at a time, limited so that the event loop is not blocked for long. */
 const GROUP_RECORDS = 2048;
@@ -91,7 +93,11 @@ export async function openStateFolder(
     await ensureIndex(database, () => readJobRows(database));
     const cluster = await database.get(CLUSTER_KEY);
     const format = formatFor(cluster === undefined ? null : decodeRecord('cluster', cluster));
-    return createStateStore({ database, ensureRoom, onDamage }, { applied: await readApplied(database), format });
+    const terms = await TermIndex.open({ database, ensureRoom });
+    return createStateStore(
+      { database, terms, ensureRoom, onDamage },
+      { applied: await readApplied(database), format },
+    );
   } catch (error) {
     await database.close();
     throw error;
@@ -104,6 +110,7 @@ function formatFor(cluster: ClusterRecord | null): RecordFormat {
 
 interface StateStoreDependencies {
   readonly database: StateDatabase;
+  readonly terms: TermIndex;
   readonly ensureRoom: EnsureRoom;
   readonly onDamage: OnDamage;
 }
@@ -123,7 +130,7 @@ interface Group {
 }
 
 function createStateStore(
-  { database, ensureRoom, onDamage }: StateStoreDependencies,
+  { database, terms, ensureRoom, onDamage }: StateStoreDependencies,
   opened: { readonly applied: Index; readonly format: RecordFormat },
 ): StateStore {
   let { applied, format } = opened;
@@ -189,7 +196,7 @@ function createStateStore(
     for (let [group] = unwritten; group?.isDue === true; [group] = unwritten) {
       if (group === gathering) gathering = null;
       try {
-        await writeGroup(group);
+        await terms.inTurn(() => writeGroup(group));
       } catch (error) {
         fail(error);
       }
@@ -204,6 +211,7 @@ function createStateStore(
     const operations: Operation[] = [];
     for (const record of await withoutOrphans(database, group.records))
       addOperations(operations, record, former, format);
+    terms.addOperations(operations, group.records.values(), former, group.applied);
     operations.push({ type: 'put', key: APPLIED_KEY, value: encodeApplied(group.applied) });
     await ensureRoom();
     await database.batch(operations);
@@ -231,6 +239,11 @@ function createStateStore(
     return unwritten.findLast(({ records }) => records.has(key))?.records.get(key);
   }
 
+  function unwrittenJobs(): JobId[] {
+    const records = unwritten.flatMap((group) => [...group.records.values()]);
+    return records.filter(({ table }) => table === 'job').map(({ key }) => key as JobId);
+  }
+
   /** Resolves once the database contains every write requested so far. */
   async function settled(): Promise<void> {
     writeSoon();
@@ -255,6 +268,7 @@ function createStateStore(
     }
   }
 
+  terms.start(fail);
   return {
     get applied() {
       return applied;
@@ -287,9 +301,10 @@ function createStateStore(
       await settled();
       yield* jobsAmong(database, among, before);
     },
-    async *liveJobIds(before) {
+    async *candidates(search, before) {
       await settled();
-      yield* liveJobIds(database, before);
+      const context = { terms: terms.isComplete ? 'complete' : 'incomplete', unwritten: unwrittenJobs() } as const;
+      yield* searchJobs(database, search, context, before);
     },
     async firstToExpire(limit, after = null) {
       await settled();
@@ -343,6 +358,7 @@ function createStateStore(
       ended ??= new Fault('stopping', 'the state is closed');
       writeSoon();
       await writing;
+      await terms.stop();
       await watch.stop();
       await database.close();
     },

@@ -81,10 +81,13 @@ const jobQuery = z.strictObject({
   awaitedBy: z.string().transform(jobId).optional(),
   schedule: identifier.optional(),
   runner: shortText.min(1).optional().describe('The id or short id of the runner of its last attempt.'),
+  shortId: shortText.min(1).optional().describe('Its short id, or a longer end of its id.'),
   search: shortText
     .min(1)
     .optional()
-    .describe('Words that must all occur in its name, command or id, in upper or lower case.'),
+    .describe(
+      'Words that must all occur in its name, command or id, in upper or lower case. Unlike the other filters, it has no index.',
+    ),
   ...pageQuery,
   consistency,
 });

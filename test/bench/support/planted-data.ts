@@ -9,6 +9,7 @@ import { planOf } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { encodeEntry } from '../../../src/state/codec.ts';
+import { historyJob } from './job-history.ts';
 import { smallCommand } from './proposing.ts';
 
 const ENTRIES_TOGETHER = 5_000;
@@ -41,13 +42,17 @@ export function smallEntry(index: number, term: number, sequence: number): Entry
   return { kind: 'data', index, term, data: encodeEntry({ at: Date.now(), proposals: [proposal] }) };
 }
 
-/** `waiting`: for a date that does not come. */
-export async function plantJobs(dataDir: string, count: number, state: 'succeeded' | 'waiting'): Promise<void> {
+/** `waiting`: for a date that does not come. `history`: final jobs of builds and pipelines, which are larger. */
+export async function plantJobs(
+  dataDir: string,
+  count: number,
+  kind: 'succeeded' | 'waiting' | 'history',
+): Promise<void> {
   const store = await openStateStore(join(dataDir, 'state'));
   try {
     for (let done = 0; done < count;) {
       const jobs = Array.from({ length: Math.min(JOBS_TOGETHER, count - done) }, (_, position) =>
-        jobOf(state, done + position + 1),
+        kind === 'history' ? historyJob(done + position).final : jobOf(kind, done + position + 1),
       );
       done += jobs.length;
       await store.write(

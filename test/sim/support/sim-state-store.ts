@@ -1,6 +1,8 @@
 import { encodeDump, readDump } from '../../../node/server/storage/dump-codec.ts';
 import type {
+  Candidate,
   JobsAmong,
+  JobSearch,
   KeptJob,
   ReceivedSnapshot,
   SnapshotInbox,
@@ -9,7 +11,6 @@ import type {
 import { databaseKey, FINAL_JOB_PREFIX, recordOf, TABLE_PREFIXES } from '../../../node/server/storage/state-keys.ts';
 import type { AuditEntry } from '../../../src/access/audit/entry.ts';
 import { Fault } from '../../../src/base/errors.ts';
-import type { JobId } from '../../../src/base/ids.ts';
 import { type FinalJob, isFinal, type Job, keptUntil } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { decodeRecord } from '../../../src/state/codec.ts';
@@ -102,8 +103,8 @@ export class SimStateStore implements StateStore {
     for await (const job of this.jobs(before)) if (isAmong(job, among)) yield job;
   }
 
-  async *liveJobIds(before: string | null): AsyncIterable<readonly JobId[]> {
-    for await (const job of this.jobs(before)) if (!isFinal(job)) yield [job.id];
+  async *candidates({ live }: JobSearch, before: string | null): AsyncIterable<Candidate> {
+    for await (const job of this.jobs(before)) yield { id: job.id, job: live.get(job.id) ?? job };
   }
 
   async firstToExpire(limit: number, after: KeptJob | null = null): Promise<readonly KeptJob[]> {

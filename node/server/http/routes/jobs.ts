@@ -27,7 +27,7 @@ import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
 import { capacityFor } from '../../../../src/state/admission/capacity-for.ts';
 import type { Named } from '../../service/access/job-token-access.ts';
-import { projectFilter, onlyProject } from '../../service/access/project-access.ts';
+import { grantedProjects } from '../../service/access/project-access.ts';
 import type { Core } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
 import { type Answer, handle, json, type Route, type RouteInput } from '../requests/route.ts';
@@ -159,9 +159,8 @@ async function listFor(
   const filter = withinOwn(caller, given);
   await core.jobTokenAccess.check(caller, ownPart(filter));
   const identity = await core.jobTokenAccess.identityFor(caller, ownPart(filter));
-  const project = filter.project ?? onlyProject(identity, 'jobs:read');
-  const wanted = { filter: project === undefined ? filter : { ...filter, project }, limit, cursor: cursor ?? null };
-  return await core.jobs.list({ ...wanted, ...projectFilter(identity, 'jobs:read') }, consistency);
+  const query = { filter, limit, cursor: cursor ?? null, ...grantedProjects(identity, 'jobs:read') };
+  return await core.jobs.list(query, consistency);
 }
 
 /** Jobs show their environment, so a job with access to its project lists its children unless it names other jobs. */

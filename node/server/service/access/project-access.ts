@@ -1,5 +1,5 @@
 import type { Identity } from '../../../../src/access/auth.ts';
-import { allows, allowsIn, isVisibleTo, type Scope, type Sees } from '../../../../src/access/grants.ts';
+import { allows, allowsIn, hasScope, isVisibleTo, type Scope, type Sees } from '../../../../src/access/grants.ts';
 import { findGroup } from '../../../../src/api/endpoints/groups.ts';
 import { Rejection, unreachable } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
@@ -72,9 +72,12 @@ export function projectFilter(identity: Identity, scope: Scope): { readonly sees
   return allows(identity.scopes, scope) ? {} : { sees: (project) => allowsIn(identity, scope, project) };
 }
 
-/** The project of a token that is limited to a single one: there is an index of its jobs. */
-export function onlyProject({ scopes, grants = [] }: Identity, scope: Scope): string | undefined {
-  const [project, ...others] = grants.flatMap(({ projects }) => projects);
-  const isOne = !allows(scopes, scope) && others.length === 0 && project?.endsWith('/*') === false;
-  return isOne ? project : undefined;
+/** The same filter as the projects of the token's grants, for a list that has an index of projects. */
+export function grantedProjects(
+  { scopes, grants = [] }: Identity,
+  scope: Scope,
+): { readonly projects?: readonly string[] } {
+  if (allows(scopes, scope)) return {};
+  const withScope = grants.filter((grant) => hasScope(grant, scope));
+  return { projects: [...new Set(withScope.flatMap(({ projects }) => projects))] };
 }

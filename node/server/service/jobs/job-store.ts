@@ -1,21 +1,20 @@
 import TinyQueue from 'tinyqueue';
-import type { Sees } from '../../../../src/access/grants.ts';
+import { isAmong } from '../../../../src/access/grants.ts';
 import type { JobFilter } from '../../../../src/api/endpoints/jobs.ts';
 import { endsId } from '../../../../src/base/object-names.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
-import { isFinalState, isUnmet, type Job } from '../../../../src/jobs/job.ts';
-import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
+import type { Job } from '../../../../src/jobs/job.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { copiedLogKey, logKey, type LogRecord } from '../../../../src/state/tables/records.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { StateStore } from '../../storage/ports.ts';
+import type { Candidate } from '../../storage/ports.ts';
 
 export interface ListQuery {
   readonly filter: JobFilter;
-  /** Absent: all projects. */
-  readonly sees?: Sees;
+  /** The projects that the caller may see, written as in a grant. Absent: all. */
+  readonly projects?: readonly string[];
   readonly limit: number;
   /** Opaque; from the previous page. */
   readonly cursor: string | null;
@@ -72,17 +71,9 @@ export class JobStore {
     if (filter.state === 'assigned' || filter.state === 'running') {
       return readPage(jobsAtRunners(this.#replica.state, cursor), query);
     }
-    const page = await this.#replica.applier.read((store) =>
-      readPage(candidates(store, this.#replica.state, query), query),
+    return await this.#replica.applier.read((store) =>
+      readPage(store.candidates({ ...query, live: this.#replica.state.jobs }, cursor), query),
     );
-    return { ...page, jobs: page.jobs.map((job) => this.#withLiveDependencies(job)) };
-  }
-
-  /** The database is not updated each time that a job has fewer dependencies to wait for, so this uses the live job. */
-  #withLiveDependencies(stored: Job): Job {
-    if (!isUnmet(stored)) return stored;
-    const live = this.#replica.state.jobs.get(stored.id);
-    return live !== undefined && isUnmet(live) ? live : stored;
   }
 }
 
@@ -91,54 +82,22 @@ interface JobPage {
   readonly nextCursor: string | null;
 }
 
-/** A superset of the jobs that match the filter, the smallest one that an index of the database gives. */
-function candidates(store: StateStore, live: ClusterState, { filter, cursor }: ListQuery): AsyncIterable<Job> {
-  const { state, queue, project, group, parent, awaitedBy, schedule, label } = filter;
-  if (group !== undefined) return store.jobsAmong({ by: 'group', value: group }, cursor);
-  if (label?.['invocation'] !== undefined) {
-    return store.jobsAmong({ by: 'invocation', value: label['invocation'] }, cursor);
-  }
-  if (parent !== undefined) return store.jobsAmong({ by: 'parent', value: parent }, cursor);
-  if (awaitedBy !== undefined) return store.jobsAmong({ by: 'awaitedBy', value: awaitedBy }, cursor);
-  if (schedule !== undefined) return store.jobsAmong({ by: 'schedule', value: schedule }, cursor);
-  if (state !== undefined) {
-    return isFinalState(state)
-      ? store.jobsAmong({ by: 'finalState', value: state }, cursor)
-      : waitingJobs(store, live, cursor);
-  }
-  if (project !== undefined && project !== DEFAULT_NAME)
-    return store.jobsAmong({ by: 'project', value: project }, cursor);
-  if (queue !== undefined && queue !== DEFAULT_NAME) return store.jobsAmong({ by: 'queue', value: queue }, cursor);
-  return store.jobs(cursor);
-}
-
-/**
- * Jobs that are in memory, newest first. The database only has their order: to decode them again would take most of the
- * time of a page, above all where many others come before those that are wanted.
- */
-async function* waitingJobs(store: StateStore, { jobs }: ClusterState, before: string | null): AsyncGenerator<Job> {
-  for await (const ids of store.liveJobIds(before)) {
-    for (const id of ids) {
-      const job = jobs.get(id);
-      if (job !== undefined) yield job;
-    }
-  }
-}
-
 /** Newest first. A heap orders only the jobs that the page reads: with many runners there are a lot of others. */
-function* jobsAtRunners({ allocations, jobs }: ClusterState, before: string | null): Generator<Job, void> {
+function* jobsAtRunners({ allocations, jobs }: ClusterState, before: string | null): Generator<Candidate, void> {
   const ids: JobId[] = [];
   for (const allocation of allocations.values()) {
     for (const id of allocation.jobs) if (before === null || id < before) ids.push(id);
   }
   const newestFirst = new TinyQueue(ids, (a, b) => (a < b ? 1 : -1));
   for (let id = newestFirst.pop(); id !== undefined; id = newestFirst.pop()) {
-    const job = jobs.get(id);
-    if (job !== undefined) yield job;
+    yield { id, job: jobs.get(id) ?? null };
   }
 }
 
-async function readPage(jobsInOrder: AsyncIterable<Job> | Iterable<Job>, query: ListQuery): Promise<JobPage> {
+async function readPage(
+  candidates: AsyncIterable<Candidate> | Iterable<Candidate>,
+  query: ListQuery,
+): Promise<JobPage> {
   const jobs: Job[] = [];
   let scanned = 0;
   let characters = 0;
@@ -152,14 +111,14 @@ async function readPage(jobsInOrder: AsyncIterable<Job> | Iterable<Job>, query: 
       return text.includes(word);
     });
   };
-  for await (const job of jobsInOrder) {
+  for await (const { id, job } of candidates) {
     scanned += 1;
-    if (query.sees?.(job.plan.project) !== false && matches(job, query.filter) && hasWords(job)) {
+    if (job !== null && matches(job, query) && hasWords(job)) {
       jobs.push(job);
       characters += sizeOf(job);
     }
     const isFull = jobs.length >= query.limit || Math.max(characters, searched) >= LIMITS.listCharacters;
-    if (isFull || scanned >= LIMITS.listScanMax) return { jobs, nextCursor: job.id };
+    if (isFull || scanned >= LIMITS.listScanMax) return { jobs, nextCursor: id };
   }
   return { jobs, nextCursor: null };
 }
@@ -169,8 +128,10 @@ function sizeOf({ spec, past }: Job): number {
   return JSON.stringify(spec).length + JSON.stringify(past).length;
 }
 
-function matches(job: Job, filter: JobFilter): boolean {
+function matches(job: Job, { filter, projects }: ListQuery): boolean {
   return (
+    (projects === undefined || isAmong(projects, job.plan.project)) &&
+    (filter.shortId === undefined || endsId(job.id, filter.shortId)) &&
     (filter.state === undefined || job.state === filter.state) &&
     (filter.queue === undefined || job.plan.queue === filter.queue) &&
     (filter.project === undefined || job.plan.project === filter.project) &&

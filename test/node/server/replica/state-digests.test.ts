@@ -15,7 +15,7 @@ import type { Command, Proposal } from '../../../../src/state/proposal.ts';
 import { START } from '../../../src/builders.ts';
 import { randomRuns } from '../../../support/random-runs.ts';
 import { History, type Step, steps } from '../../../src/state/histories/history.ts';
-import { collect } from '../storage/state-builders.ts';
+import { candidatesFor, collect } from '../storage/state-builders.ts';
 import { isAmong } from '../storage/state-model.ts';
 import { newFolder } from '../storage/temp-folder.ts';
 
@@ -121,7 +121,9 @@ async function expectCompleteLists(store: StateStore): Promise<void> {
     expect(await collect(store.jobsAmong(among, null))).toEqual(jobs.filter((job) => isAmong(job, among)));
   }
   const live = jobs.filter((job) => !isFinal(job));
-  expect((await collect(store.liveJobIds(null))).flat()).toEqual(live.map(({ id }) => id));
+  expect(await candidatesFor(store, { state: 'queued' })).toEqual(live);
+  const inDefaultQueue = jobs.filter((job) => !isFinal(job) || job.plan.queue === DEFAULT_NAME);
+  expect(await candidatesFor(store, { queue: DEFAULT_NAME })).toEqual(inDefaultQueue);
   expect((await store.firstToExpire(jobs.length + 1)).map(({ id }) => id).toSorted()).toEqual(
     jobs.flatMap((job) => (isFinal(job) ? [job.id] : [])).toSorted(),
   );

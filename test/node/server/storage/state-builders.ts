@@ -1,6 +1,7 @@
 import type { StateStore } from '../../../../node/server/storage/ports.ts';
+import type { JobFilter } from '../../../../src/api/endpoints/jobs.ts';
 import type { GroupId, Incarnation, JobId, NodeId } from '../../../../src/base/ids.ts';
-import type { FinalState, Job } from '../../../../src/jobs/job.ts';
+import { type FinalState, isFinal, type Job } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { StateRecord } from '../../../../src/state/tables/tables.ts';
@@ -62,6 +63,18 @@ export async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]>
   const list: Item[] = [];
   for await (const item of items) list.push(item);
   return list;
+}
+
+/** What a node with these jobs has in memory. */
+export function liveAmong(jobs: readonly Job[]): ReadonlyMap<JobId, Job> {
+  return new Map(jobs.filter((one) => !isFinal(one)).map((one) => [one.id, one]));
+}
+
+/** The jobs that a store offers for a filter. */
+export async function candidatesFor(store: StateStore, filter: JobFilter): Promise<Job[]> {
+  const live = liveAmong(await collect(store.jobs(null)));
+  const candidates = await collect(store.candidates({ filter, live }, null));
+  return candidates.flatMap(({ job: found }) => found ?? []);
 }
 
 /** Everything a store holds, in an order of its own. */

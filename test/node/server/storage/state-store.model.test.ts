@@ -6,7 +6,7 @@ import { openStateStore } from '../../../../node/server/storage/state-store.ts';
 import { isFinal } from '../../../../src/jobs/job.ts';
 import type { StateRecord } from '../../../../src/state/tables/tables.ts';
 import { damage, damaged } from './damage.ts';
-import { collect, contents } from './state-builders.ts';
+import { candidatesFor, collect, contents } from './state-builders.ts';
 import { AMONG, changes, isAmong, jobsOf, keptOf, recordsOf, type StateModel, takeChanges } from './state-model.ts';
 import { crashCopy, newFolder } from './temp-folder.ts';
 
@@ -43,7 +43,7 @@ test(
           expect(await collect(store.jobsAmong(among, null))).toEqual(expected);
         }
         const live = jobsOf(model).filter((job) => !isFinal(job));
-        expect((await collect(store.liveJobIds(null))).flat()).toEqual(live.map(({ id }) => id));
+        expect(await candidatesFor(store, { state: 'queued' })).toEqual(live);
         expect(await store.countFinal()).toBe(keptOf(model).length);
         for (const [, record] of model) expect(await store.get(record.table, record.key)).toEqual(record.value);
         const ids = (await collect(store.jobs(null))).map(({ id }) => id);

@@ -216,7 +216,7 @@ describe('final jobs by the end of their retention', () => {
     const kept = await store.firstToExpire(9);
     await store.close();
     const database = await openStateDatabase(join(folder, 'state-1'));
-    const [stale = ''] = await database.keys({ gte: '#', lt: '$' }).all();
+    const [stale = ''] = await database.keys({ gte: '#e', lt: '$' }).all();
     expect(stale).not.toBe('');
     await database.batch([
       { type: 'del', key: stale },

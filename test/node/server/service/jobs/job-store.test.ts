@@ -2,17 +2,17 @@ import { describe, expect, it, vi } from 'vitest';
 import type { JobFilter } from '../../../../../src/api/endpoints/jobs.ts';
 import type { Replica } from '../../../../../node/server/replica/replica.ts';
 import { JobStore } from '../../../../../node/server/service/jobs/job-store.ts';
-import type { JobsAmong, StateStore } from '../../../../../node/server/storage/ports.ts';
+import type { StateStore } from '../../../../../node/server/storage/ports.ts';
 import type { Job } from '../../../../../src/jobs/job.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import { copiedLogKey, logKey } from '../../../../../src/state/tables/records.ts';
-import { cancel, groupId, I1, jobId, R1, started, submit, TestReplica } from '../../../../src/builders.ts';
+import { I1, jobId, R1, started, submit, TestReplica } from '../../../../src/builders.ts';
 
 /** Newest first, as the state's database returns them. */
 function storeOf(newestFirst: readonly Job[]): JobStore {
   const store = {
-    async *jobs(before: string | null) {
-      yield* newestFirst.filter(({ id }) => before === null || id < before);
+    async *candidates(_search: unknown, before: string | null) {
+      for (const job of newestFirst) if (before === null || job.id < before) yield { id: job.id, job };
     },
   } as unknown as StateStore;
   return jobStore(store);
@@ -53,52 +53,10 @@ describe('JobStore', () => {
     expect(await store.findLog(jobId(1), 1)).toEqual(whole);
   });
 
-  it('lists the current dependencies of a job, which are not written at each step', async () => {
-    const replica = TestReplica.withRunner();
-    const dependsOn = [1, 2, 3, 4].map((n) => ({ job: jobId(n), on: 'finished' as const }));
-    replica.local(submit(1), submit(2), submit(3), submit(4), submit(5, { spec: { dependsOn } }));
-    const written = replica.disk.get(`job ${jobId(5)}`)?.value as Job;
-    replica.local(cancel(1));
-    const store = {
-      async *jobs() {
-        yield written;
-      },
-    } as unknown as StateStore;
-    const applier = { read: <Answer>(query: (asked: StateStore) => Promise<Answer>) => query(store) };
-    const list = await new JobStore({ applier, state: replica.state } as unknown as Replica).list(ALL);
-    expect(list.jobs).toMatchObject([{ state: 'waiting', missing: [jobId(2), jobId(3), jobId(4)] }]);
-  });
-
   it('ends a page early when its jobs are large, and continues after them', async () => {
     const stdin = 'x'.repeat(LIMITS.specBytes);
     const jobs = Array.from({ length: 20 }, (_, position) => jobWith(20 - position, stdin));
     expect(await pagesOf(storeOf(jobs), 1000)).toEqual([16, 4]);
-  });
-
-  it.each([
-    [{}, 'jobs'],
-    [{ group: groupId(1), state: 'failed', project: 'p' }, `group ${groupId(1)}`],
-    [{ parent: jobId(1), queue: 'q' }, `parent ${jobId(1)}`],
-    [{ state: 'failed', project: 'p' }, 'finalState failed'],
-    [{ state: 'queued', project: 'p' }, 'liveJobIds'],
-    [{ project: 'p', queue: 'q' }, 'project p'],
-    [{ project: 'default', queue: 'q', name: 'n' }, 'queue q'],
-    [{ project: 'default', queue: 'default' }, 'jobs'],
-    [{ name: 'n', label: { a: 'b' } }, 'jobs'],
-    [{ state: 'failed', label: { invocation: 'b' } }, 'invocation b'],
-  ] as const)('uses the narrowest index for the filter %o', async (filter, asked) => {
-    const seen: string[] = [];
-    const query = async function* (what: string) {
-      seen.push(what);
-      yield* [];
-    };
-    const store = {
-      jobs: () => query('jobs'),
-      liveJobIds: () => query('liveJobIds'),
-      jobsAmong: ({ by, value }: JobsAmong) => query(`${by} ${value}`),
-    } as unknown as StateStore;
-    expect(await jobStore(store).list({ filter, limit: 10, cursor: null })).toEqual({ jobs: [], nextCursor: null });
-    expect(seen).toEqual([asked]);
   });
 
   it('finds running jobs in memory, newest first, and filters them like others', async () => {
@@ -116,21 +74,6 @@ describe('JobStore', () => {
     expect(await listed({ state: 'assigned' }, null)).toEqual([jobId(2)]);
     expect(await listed({ state: 'running', project: 'p' }, null, 2)).toEqual([5, 3].map(jobId));
     expect(await listed({ state: 'running', project: 'p' }, jobId(3))).toEqual([jobId(1)]);
-  });
-
-  it('finds waiting jobs in memory, in the order of the database', async () => {
-    const replica = TestReplica.withRunner();
-    replica.local(...[1, 2, 3, 4].map((n) => submit(n, { spec: { resources: { gpu: 1 } } })));
-    replica.local(cancel(3));
-    const store = {
-      async *liveJobIds() {
-        yield [4, 3, 2, 1].map(jobId);
-      },
-    } as unknown as StateStore;
-    const applier = { read: <Answer>(query: (asked: StateStore) => Promise<Answer>) => query(store) };
-    const jobs = new JobStore({ applier, state: replica.state } as unknown as Replica);
-    const page = await jobs.list({ ...ALL, filter: { state: 'queued' } });
-    expect(page.jobs).toEqual([4, 2, 1].map((n) => replica.job(n)));
   });
 
   it('reads only one page of running jobs', async () => {

@@ -1,0 +1,109 @@
+import type { JobFilter } from '../../../src/api/endpoints/jobs.ts';
+import type { JobId } from '../../../src/base/ids.ts';
+import { isFinalState } from '../../../src/jobs/job.ts';
+import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
+import type { IdSet } from './id-walk.ts';
+import { termPrefix, TERMS } from './job-terms.ts';
+import type { JobsAmong, JobSearch } from './ports.ts';
+import { indexPrefix } from './state-index.ts';
+import { FINAL_JOB_PREFIX, TABLE_PREFIXES } from './state-keys.ts';
+
+/** Each of these needs a reader of its own. Further labels, and longer lists of projects, are checked on the jobs. */
+const LABELS_MAX = 8;
+const PROJECTS_MAX = 64;
+
+/**
+ * Up to this many live jobs are sorted in memory for each search. Their keys in the database lie between those of
+ * many jobs that have ended, and LevelDB must skip these until it has compacted them.
+ */
+const SORTED_JOBS_MAX = 10_000;
+
+const FINAL_JOBS: IdSet = { kind: 'keys', prefix: FINAL_JOB_PREFIX };
+
+/** What the store knows at the moment of the search. */
+export interface SearchContext {
+  /** Whether the rows of job-terms.ts can be used. */
+  readonly terms: 'complete' | 'incomplete';
+  /** The jobs with changes that may not be in the database yet. It may have them as live although they have ended. */
+  readonly unwritten: readonly JobId[];
+}
+
+/** Returns a set that contains all jobs that the search wants, and as few others as the indexes allow. */
+export function candidatesOf({ filter, projects, live }: JobSearch, context: SearchContext): IdSet {
+  const liveJobs: IdSet =
+    live.size <= SORTED_JOBS_MAX
+      ? { kind: 'listed', ids: [...live.keys(), ...context.unwritten].sort() }
+      : { kind: 'keys', prefix: TABLE_PREFIXES.job };
+  const { state } = filter;
+  const isOnlyLive = state !== undefined && !isFinalState(state);
+  /** Returns null if the terms exclude nothing. Only final jobs have terms, so every live job remains a candidate. */
+  const withTerms = (finalJobs: IdSet): IdSet | null => {
+    if (context.terms === 'incomplete' || isOnlyLive) return null;
+    return state === undefined ? union([liveJobs, finalJobs]) : finalJobs;
+  };
+  const terms = termsOf(filter).map(ofTerm);
+  const conditions = [
+    ...propertiesOf(filter).map(ofProperty),
+    isOnlyLive ? liveJobs : null,
+    terms.length === 0 ? null : withTerms(intersection(terms)),
+    // The projects come last, so that the cursor of a page does not reveal which jobs of others match the filter.
+    filter.project === undefined ? null : inProjects([filter.project], withTerms),
+    projects === undefined ? null : inProjects(projects, withTerms),
+  ].filter((set) => set !== null);
+  return conditions.length === 0 ? union([liveJobs, FINAL_JOBS]) : intersection(conditions);
+}
+
+export function ofProperty(property: JobsAmong): IdSet {
+  return { kind: 'keys', prefix: indexPrefix(property) };
+}
+
+function ofTerm(term: string): IdSet {
+  return { kind: 'keys', prefix: termPrefix(term) };
+}
+
+function propertiesOf({ group, parent, awaitedBy, schedule, label, queue, state }: JobFilter): JobsAmong[] {
+  const properties: JobsAmong[] = [];
+  if (group !== undefined) properties.push({ by: 'group', value: group });
+  if (parent !== undefined) properties.push({ by: 'parent', value: parent });
+  if (awaitedBy !== undefined) properties.push({ by: 'awaitedBy', value: awaitedBy });
+  if (schedule !== undefined) properties.push({ by: 'schedule', value: schedule });
+  if (label?.['invocation'] !== undefined) properties.push({ by: 'invocation', value: label['invocation'] });
+  if (queue !== undefined && queue !== DEFAULT_NAME) properties.push({ by: 'queue', value: queue });
+  if (state !== undefined && isFinalState(state)) properties.push({ by: 'finalState', value: state });
+  return properties;
+}
+
+function termsOf({ shortId, name, label = {}, runner, queue }: JobFilter): string[] {
+  const terms: string[] = [];
+  if (shortId !== undefined) terms.push(TERMS.shortId(shortId));
+  if (name !== undefined) terms.push(TERMS.name(name));
+  const labels = Object.entries(label).filter(([labelName]) => labelName !== 'invocation');
+  for (const [labelName, value] of labels.slice(0, LABELS_MAX)) terms.push(TERMS.label(labelName, value));
+  if (runner !== undefined) terms.push(TERMS.runner(runner));
+  if (queue === DEFAULT_NAME) terms.push(TERMS.defaultQueue);
+  return terms;
+}
+
+/** Returns null if no index covers all of the projects. @param patterns as in a grant */
+function inProjects(patterns: readonly string[], withTerms: (finalJobs: IdSet) => IdSet | null): IdSet | null {
+  if (patterns.length > PROJECTS_MAX) return null;
+  const named: IdSet[] = [];
+  const terms: IdSet[] = [];
+  for (const pattern of patterns) {
+    if (pattern === DEFAULT_NAME) terms.push(ofTerm(TERMS.defaultProject));
+    else if (pattern.endsWith('/*')) terms.push(ofTerm(TERMS.belowProject(pattern.split('/').slice(0, -1))));
+    else if (pattern.endsWith('*')) return null;
+    else named.push(ofProperty({ by: 'project', value: pattern }));
+  }
+  if (terms.length === 0) return union(named);
+  const others = withTerms(union(terms));
+  return others === null ? null : union([...named, others]);
+}
+
+function union(sets: readonly IdSet[]): IdSet {
+  return { kind: 'union', sets };
+}
+
+function intersection(sets: readonly IdSet[]): IdSet {
+  return { kind: 'intersection', sets };
+}
