@@ -26,7 +26,7 @@ const SLOW_UNIT = [
   'test/node/server/{p2p/full-mesh,storage/log-store.model,storage/crash-bytes,storage/log-damage}.test.ts',
   'test/node/test-runs/{frameworks,workers}/**',
   'test/node/worker/{files/install-command-line,logs/log-reader,remote/files}.test.ts',
-  'test/sim/{simulation,scheduling/scheduling}.test.ts',
+  'test/sim/{simulation,scheduling/scheduling,year/year}.test.ts',
   'test/src/{scheduling/place,scheduling/preemption,state/access/token-rights,state/jobs/key-memory}.test.ts',
 ];
 

@@ -6,19 +6,24 @@ import { findMistakes } from './find-mistakes.ts';
 import { MISTAKES } from './mistakes.ts';
 import { POOL_MISTAKES } from './pools/pool-mistakes.ts';
 import { search, type SearchOptions } from './search.ts';
+import type { RunOptions } from './simulation.ts';
 import { Totals, type TotalsData } from './totals.ts';
+import { YEAR_MISTAKES } from './year/year-mistakes.ts';
 
 const USAGE = `scripts/sim --seed S [--trace]      replays one seed
 scripts/sim --minutes N [--fixed F] searches new seeds, after the seeds 1 to F, or a range such as 21-60
             [--from S] [--workers 2] [--first]
 scripts/sim --mutants [--only TEXT] shows that known mistakes are found
 scripts/sim --content …             the same for the simulation of content
-scripts/sim --pools …               the same for that of disturbed pools`;
+scripts/sim --pools …               the same for that of disturbed pools
+scripts/sim --year … [--days N]     the same for a year of a company's work`;
 
 const { values } = parseArgs({
   options: {
     content: { type: 'boolean', default: false },
     pools: { type: 'boolean', default: false },
+    year: { type: 'boolean', default: false },
+    days: { type: 'string', default: '365' },
     seed: { type: 'string' },
     trace: { type: 'boolean', default: false },
     minutes: { type: 'string' },
@@ -41,9 +46,16 @@ const SUBJECTS = {
     load: async () => (await import('./content/simulate-content.ts')).simulateContent,
   },
   pools: { mistakes: POOL_MISTAKES, load: async () => (await import('./pools/simulate-pools.ts')).simulatePools },
+  year: {
+    mistakes: YEAR_MISTAKES,
+    async load() {
+      const { simulateYear } = await import('./year/simulate-year.ts');
+      return (options: RunOptions) => simulateYear({ ...options, days: Number(values.days) });
+    },
+  },
 };
-const chosen = values.content ? 'content' : values.pools ? 'pools' : 'cluster';
-const subject = chosen === 'cluster' ? [] : [`--${chosen}`];
+const chosen = (['content', 'pools', 'year'] as const).find((name) => values[name]) ?? 'cluster';
+const subject = chosen === 'cluster' ? [] : [`--${chosen}`, ...(chosen === 'year' ? ['--days', values.days] : [])];
 const simulate = await SUBJECTS[chosen].load();
 
 /** Far from the fixed seeds. */
@@ -58,6 +70,7 @@ async function replay(seed: number): Promise<void> {
   const totals = new Totals();
   totals.add(report);
   console.log(totals.lines((performance.now() - began) / 1000).join('\n'));
+  for (const line of report.summary ?? []) console.log(line);
   console.log(`seed ${seed}, trace ${report.hash}`);
   if (report.violation === null) return;
   console.log(`VIOLATION ${report.violation.stack}`);

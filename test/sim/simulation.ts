@@ -37,6 +37,8 @@ export interface RunReport {
   /** Requests of clients, and those that succeeded. */
   readonly operations: number;
   readonly acknowledged: number;
+  /** Further lines for a reader of this one run. */
+  readonly summary?: readonly string[];
 }
 
 const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };

@@ -1,0 +1,92 @@
+import pino from 'pino';
+import type { BlobLimits } from '../../../node/blobs/bytes/limits.ts';
+import { ImageRelease } from '../../../node/server/blobs/image-release.ts';
+import { NameRelease } from '../../../node/server/blobs/name-release.ts';
+import { NeedFeed } from '../../../node/server/blobs/need-feed.ts';
+import { StorageAdmission } from '../../../node/server/blobs/storage-admission.ts';
+import { LEADER_LIMITS } from '../../../node/server/leader/limits.ts';
+import { Purger } from '../../../node/server/leader/purger.ts';
+import { type Principal, SYSTEM } from '../../../src/access/auth.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { toRejection } from '../../../src/base/refusal.ts';
+import { type LimitUse, limitUses, needsWarning } from '../../../src/state/admission/limit-uses.ts';
+import type { Command } from '../../../src/state/proposal.ts';
+import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
+import { nextDue } from '../../../src/state/tables/queries.ts';
+import { STORE_BYTES } from './company.ts';
+import { LoneReplica } from './lone-replica.ts';
+import { MemoryStore, type StoredBlob } from './memory-store.ts';
+
+const logger = pino({ level: 'silent' });
+
+/** The parts of a leader that decide what is kept, connected as in `openBlobs`. */
+export class Member {
+  readonly replica: LoneReplica;
+  readonly store: MemoryStore;
+  readonly #feed: NeedFeed;
+  readonly #names: NameRelease;
+  readonly #images: ImageRelease;
+  readonly #purger: Purger;
+
+  constructor(onEvicted: (blob: StoredBlob) => void, limits: BlobLimits) {
+    const now = (): number => Date.now();
+    const replica = new LoneReplica((events) => {
+      this.#feed.changed(events);
+      this.#purger.changed(events);
+    });
+    const images = new ImageRelease({ replica, isNeeded: (image) => this.#feed.needsImage(image), now, logger });
+    const names = new NameRelease({ replica, deletionOfImage: (name) => images.deletionOf(name, 'replaced'), logger });
+    const store = new MemoryStore(
+      { releaseNames: (project, kind, part) => names.releasePart(project, kind, part), onEvicted, logger },
+      { capacityBytes: STORE_BYTES, limits },
+    );
+    this.#feed = new NeedFeed({
+      replica,
+      findJob: async (id) => replica.findJob(id),
+      jobsOfGroup: async (id) => replica.jobsOfGroup(id),
+      blobs: { need: (change) => store.needed.change(change) },
+      logger,
+    });
+    this.#purger = new Purger(
+      { replica, clock: { reached: now }, logger },
+      { finalJobs: LIMITS.finalJobs, batch: LEADER_LIMITS.purgesPerRound },
+    );
+    replica.setGate(new StorageAdmission({ replica, feed: this.#feed, names, blobs: store.needed }));
+    this.replica = replica;
+    this.store = store;
+    this.#names = names;
+    this.#images = images;
+  }
+
+  async start(): Promise<void> {
+    await this.run(SYSTEM, [{ kind: 'createCluster', clusterId: 'company', auth: 'loopbackOpen' }]);
+    await this.run(SYSTEM, [{ kind: 'raiseLevel', level: LATEST_LEVEL }]);
+    await this.#feed.start();
+    this.#purger.start();
+  }
+
+  /** @throws Rejection for the first command that is refused */
+  async run(principal: Principal, commands: readonly Command[]): Promise<void> {
+    for (const result of await this.replica.propose(principal, commands)) if (!result.ok) throw toRejection(result);
+  }
+
+  /** What the timers of a leader do. */
+  async expire(): Promise<void> {
+    while ((nextDue(this.replica.state) ?? Infinity) <= Date.now()) await this.run(SYSTEM, [{ kind: 'clock' }]);
+    await this.#names.keepRoom();
+    await this.#images.deleteExpired();
+  }
+
+  /** Counts everything that is needed again, as after a restart or a snapshot. */
+  recount(): void {
+    this.#feed.restored();
+  }
+
+  async warnings(): Promise<readonly LimitUse[]> {
+    const { state, finalJobs } = this.replica;
+    const kept = await this.store.needed.measureAll('exactShare');
+    const used = kept?.shares.values().reduce((sum, share) => sum + share.used, 0) ?? 0;
+    const content = kept && { ...kept, store: { used, max: STORE_BYTES } };
+    return limitUses(state, { content, heap: null, finalJobs }).filter(needsWarning);
+  }
+}

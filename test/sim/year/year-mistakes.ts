@@ -1,0 +1,40 @@
+import { type Mistake, mistake } from '../mistakes.ts';
+
+const KINDS = 'src/space/kinds.ts';
+const KIND_OF_IMAGE = 'if (space === IMAGE_SPACE && replaced !== true) return null;';
+const JOB = 'src/jobs/job.ts';
+
+/** How version 0.4 failed with age. `scripts/sim --year --mutants` shows that the simulated year finds each. */
+export const YEAR_MISTAKES: readonly Mistake[] = [
+  mistake(
+    'finished pipelines protect their sources',
+    KINDS,
+    KIND_OF_IMAGE,
+    `${KIND_OF_IMAGE} if (space === PIPELINE_SPACE) return null;`,
+  ),
+  {
+    name: 'names run out',
+    mutations: [
+      { file: 'src/base/limits.ts', find: 'contentNames: 1_000_000,', replace: 'contentNames: 100_000,' },
+      { file: 'node/server/blobs/name-release.ts', find: 'const FULL_PART = 0.9;', replace: 'const FULL_PART = 2;' },
+      { file: 'src/state/commands/pipelines.ts', find: 'changes.put(state.names, plan, null);', replace: ';' },
+    ],
+  },
+  mistake('history is limited to two days', 'src/base/limits.ts', ' pipelines: 200_000,', ' pipelines: 10_000,'),
+  mistake('replaced images stay for ever', KINDS, KIND_OF_IMAGE, 'if (space === IMAGE_SPACE) return null;'),
+  mistake(
+    'artifacts are protected only once the next job is submitted',
+    'node/server/blobs/pipeline-needs.ts',
+    'isFinal(job) ? needsOfOutputs(job) : []',
+    '[]',
+  ),
+  mistake(
+    'the build cache is evicted before any artifact',
+    'node/blobs/local/survey.ts',
+    "else if (!isKept && kind !== 'buildCache') age = 'expired';",
+    "else if (!isKept) age = 'expired';",
+  ),
+  mistake('expire_in is ignored', JOB, 'Math.min(wantedMs, plan.retentionMs)', 'plan.retentionMs'),
+  mistake('the outputs of actions are not in the build cache', JOB, 'if (shared !== undefined) return 0;', ''),
+  mistake('a warning comes only at the limit', 'src/state/admission/limit-uses.ts', 'refuses: 0.8,', 'refuses: 1,'),
+];

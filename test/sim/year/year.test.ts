@@ -1,0 +1,12 @@
+import { expect, it } from 'vitest';
+import { simulateYear } from './simulate-year.ts';
+
+/** Long enough for the first pipelines to expire. `scripts/sim --year` runs all 365 days. */
+const DAYS = 32;
+
+it('keeps its promises to a company for a month', { timeout: 180_000 }, async () => {
+  const { violation, tally } = await simulateYear({ seed: 1, days: DAYS });
+  expect(violation).toBeNull();
+  expect(tally.of('refusals')).toBeGreaterThan(0);
+  expect(tally.of('pipelines that were complete after 30 days')).toBeGreaterThan(0);
+});
