@@ -44,7 +44,7 @@ export function assignmentsOf(replica: Pick<Replica, 'state' | 'barrier'>, runne
 }
 
 export function reportsTo(
-  replica: Pick<Replica, 'state' | 'propose'>,
+  replica: Pick<Replica, 'state' | 'propose' | 'barrier'>,
   runner: NodeId,
   { lostAfterMs }: LeaseTiming,
   logs?: Pick<DurableEnds, 'withLogs'>,
@@ -53,6 +53,8 @@ export function reportsTo(
   const attempts = new AttemptReports({ replica, propose, ends: logs });
   return {
     async register({ ended, ...offer }) {
+      // A member that still fetches a snapshot would be assigned jobs that it cannot see, and would lose them.
+      await replica.barrier();
       const lease = clusterHas(replica.state, 'leasePerMember') && { lostAfterMs };
       const [result] = await propose([
         { kind: 'registerRunner', runner, ...offer, ...lease, ...(ended.length > 0 && { ended }) },

@@ -1,8 +1,11 @@
-import { expect, it } from 'vitest';
+import { setImmediate } from 'node:timers/promises';
+import { expect, it, vi } from 'vitest';
 import { DEFAULT_TIMING } from '../../../../node/server/config/config.ts';
 import { reportsTo } from '../../../../node/server/replica-control.ts';
 import { AttemptReports, proposeDirectly } from '../../../../node/server/replica/attempt-reports.ts';
+import type { Replica } from '../../../../node/server/replica/replica.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
+import { ZERO } from '../../../../src/resources/resources.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { assign, ending, I1, jobId, R1, START, submit, TestReplica } from '../../../src/builders.ts';
 
@@ -55,10 +58,26 @@ it('names the reporting runner, so that a report on the attempt of another is re
   expect(await reports.ended([{ ...END_1, runner: OTHER }])).toMatchObject([{ ok: false }]);
 });
 
+it("registers a member's runner only once the member has caught up", async () => {
+  const { replica } = setUp();
+  const caughtUp = Promise.withResolvers<void>();
+  const propose = vi.fn<Replica['propose']>(async (principal, commands) => replica.propose(principal, commands));
+  const sink = reportsTo({ state: replica.state, propose, barrier: () => caughtUp.promise }, R1, DEFAULT_TIMING);
+  const registered = sink.register({ incarnation: I1, total: ZERO, labels: {}, ended: [] });
+  await setImmediate();
+  expect(propose).not.toHaveBeenCalled();
+  caughtUp.resolve();
+  expect(await registered).toMatchObject({ ok: true });
+});
+
 it("ignores further fields in the events of a member's runner process", async () => {
   const { replica } = setUp();
   const sink = reportsTo(
-    { state: replica.state, propose: async (principal, commands) => replica.propose(principal, commands) },
+    {
+      state: replica.state,
+      propose: async (principal, commands) => replica.propose(principal, commands),
+      barrier: async () => {},
+    },
     R1,
     DEFAULT_TIMING,
   );
