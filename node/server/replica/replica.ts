@@ -397,7 +397,7 @@ export class Replica {
     const { core } = this.#loop;
     if (core.term === term) return;
     if (index < core.firstIndex) throw changeTimedOut();
-    if (core.snapshotMeta(index).term !== term) {
+    if (core.termAt(index) !== term) {
       throw new Fault(
         'notLeader',
         'another leader took over before the membership change was committed: it was not made; try again',
