@@ -98,7 +98,7 @@ export class TestCluster {
 
   async bootstrap(): Promise<NodeProcess> {
     const node = this.add();
-    await node.start('up', ['--bootstrap', ...(await this.#flagsOf(node))]);
+    await node.start('up', ['--bootstrap', ...(await this.flagsOf(node))]);
     node.token = await node.readSecret('admin.token');
     await node.ready();
     await this.#startWorkerOf(node);
@@ -108,7 +108,7 @@ export class TestCluster {
   async join(token?: string): Promise<NodeProcess> {
     const joinToken = token ?? (await this.node(0).readSecret('join.token'));
     const node = this.add();
-    await node.start('up', ['--join', joinToken, ...(await this.#flagsOf(node))]);
+    await node.start('up', ['--join', joinToken, ...(await this.flagsOf(node))]);
     node.token = await this.adminToken();
     await node.ready();
     await this.#startWorkerOf(node);
@@ -257,7 +257,7 @@ export class TestCluster {
   }
 
   /** Each runner carries a label `host` by which a test can choose it. */
-  async #flagsOf(node: NodeProcess): Promise<readonly string[]> {
+  async flagsOf(node: NodeProcess): Promise<readonly string[]> {
     const listen = this.#site?.listen?.(node.name) ?? (await onLoopback());
     const grpc = this.#grpcPort === null ? [] : ['--grpc', `127.0.0.${this.#added}:${this.#grpcPort}`];
     const flags = ON_WORKERS ? splitFlags(this.#flags).member : ['--label', `host=${node.name}`, ...this.#flags];
