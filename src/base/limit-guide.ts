@@ -26,13 +26,12 @@ const BACK_UP = { how: 'keep the records that you need in backups', command: 'qu
 
 const GUIDE = {
   storage: {
-    what: 'inputs, outputs, caches and images',
+    what: 'inputs, outputs and lasting content',
     unit: 'bytes',
     of: 'project',
     effect: 'refuses',
     remedies: [
       DELETE_JOBS,
-      { how: 'delete caches', command: 'quorate cache delete KEY' },
       EXPIRE_IMAGES,
       { how: 'raise the limit', command: 'quorate project set NAME --max-storage SIZE' },
     ],

@@ -26,8 +26,8 @@ export class RecentBlobs {
     this.#newer.set(hash, this.#now());
   }
 
-  has({ hash }: BlobName): boolean {
+  has({ hash }: BlobName, withinMs: number = this.#limits.recentMs): boolean {
     const at = this.#newer.get(hash) ?? this.#older.get(hash);
-    return at !== undefined && this.#now() - at < this.#limits.recentMs;
+    return at !== undefined && this.#now() - at < withinMs;
   }
 }

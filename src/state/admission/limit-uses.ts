@@ -2,9 +2,9 @@
 import { type FillingLimit, LIMIT_GUIDE } from '../../base/limit-guide.ts';
 import type { LimitName } from '../../base/limits.ts';
 import { projectAbove } from '../../projects/project-settings.ts';
+import { NOTHING_STORED } from '../../projects/stored-bytes.ts';
 import { limitOf } from '../tables/limit-of.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { storageOf } from './quotas.ts';
 
 export interface Fill {
   readonly used: number;
@@ -106,9 +106,10 @@ function* shareUses(shares: KeptContent['shares']): Generator<LimitUse> {
 function* quotaUses(state: ClusterState, ownInputs: KeptContent['inputs']): Generator<LimitUse> {
   const inputs = withProjectsBelow(ownInputs);
   for (const [project, { limits }] of state.projects) {
-    const { files, logs } = storageOf(state, project);
-    if (limits.storageBytes !== null)
-      yield { limit: 'storage', project, used: files + (inputs.get(project) ?? 0), max: limits.storageBytes };
+    const { files, logs } = state.storedBytes.get(project) ?? NOTHING_STORED;
+    // The other names give way before they fill the limit.
+    const used = files + state.names.lasting.bytes.of(project) + (inputs.get(project) ?? 0);
+    if (limits.storageBytes !== null) yield { limit: 'storage', project, used, max: limits.storageBytes };
     if (limits.logBytes !== null) yield { limit: 'logs', project, used: logs, max: limits.logBytes };
   }
 }

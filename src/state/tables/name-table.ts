@@ -12,8 +12,8 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   readonly images = new ManifestLinks();
   readonly caches = new CachesByUse(this);
   readonly bytes = new NamedBytes();
-  /** What the names that never give way take of the limits on names. */
-  readonly lasting = { contentNames: 0, allContentParts: 0 };
+  /** What the names that never give way take of the limits on names, and of the limits of their projects. */
+  readonly lasting = { contentNames: 0, allContentParts: 0, bytes: new NamedBytes() };
   readonly #groups = new Map<string, Map<string, ContentName>>();
 
   constructor() {
@@ -65,6 +65,7 @@ export class NameTable extends Table<'contentName', string, ContentName> {
     this.bytes.clear();
     this.lasting.contentNames = 0;
     this.lasting.allContentParts = 0;
+    this.lasting.bytes.clear();
     super.clear();
   }
 
@@ -79,6 +80,8 @@ export class NameTable extends Table<'contentName', string, ContentName> {
     if (kindOfName(name) !== null) return;
     this.lasting.contentNames += by;
     this.lasting.allContentParts += by * name.parts.length;
+    if (by === 1) this.lasting.bytes.add(name);
+    else this.lasting.bytes.remove(name);
   }
 }
 

@@ -99,6 +99,15 @@ it('spares an output that was just stored, although its time ends first', async 
   expect(await free(1)).toEqual([0, 1]);
 });
 
+it('takes the output of a job that is just ending last of all recent ones', async () => {
+  const { blobs, recent, state, free } = storeOf('output output output');
+  for (const at of [1, 2]) recent.add(blobs.get(at)!.name);
+  state.now += BLOB_LIMITS.jobEndMs;
+  recent.add(blobs.get(0)!.name);
+  expect(await free(2)).toEqual([1, 2]);
+  expect(await free(1)).toEqual([0, 1, 2]);
+});
+
 it('frees the required space if possible, and never evicts what must stay', async () => {
   const planned = fc.record({
     label: fc.tuple(fc.constantFrom(...Object.keys(SORTS)), fc.constantFrom('a', 'b')).map((parts) => parts.join(':')),

@@ -85,6 +85,7 @@ describe('the limits of a project', () => {
     const replica = replicaAt(LATEST_LEVEL);
     replica.local(setProject('team', { limits: { storageBytes: 1000 } }));
     replica.local(changeNames(['files', 'team/web', 'a'], { bytes: 700 }));
+    replica.local(changeNames(['cache', 'team/web', 'c'], { bytes: 200 }));
     const withInputs = (project: string) => ({ content: { ...NO_CONTENT, inputs: new Map([[project, 100]]) } });
     expect(warned(replica, withInputs('teams'))).toEqual([]);
     expect(warned(replica, withInputs('team/api'))).toEqual([
@@ -92,7 +93,7 @@ describe('the limits of a project', () => {
     ]);
     expect(refuseMoreJobs(replica.state, { project: 'team' })).toBeNull();
 
-    replica.local(changeNames(['files', 'team/web', 'b'], { bytes: 300 }));
+    replica.local(changeNames(['files', 'team/web', 'b'], { bytes: 100 }));
     const refusal = refuseMoreJobs(replica.state, { project: 'team' });
     expect(refusal && toRejection(refusal).message).toContain('quorate project set NAME --max-storage SIZE');
   });

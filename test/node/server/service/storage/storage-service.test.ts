@@ -72,7 +72,7 @@ it('adds the counts of the members, and says which are missing', async () => {
   expect(view.projects.map(({ project }) => project)).toEqual([null, 'shopping', 'shop', 'shop/web']);
   expect(view.projects.at(-1)).toEqual({ project: 'shop/web', bytes: 6, keptBytes: 2, kinds: { lasting: 2, logs: 4 } });
   expect(view.limits.map(({ warning }) => warning)).toEqual([
-    'the project shopping has used 100 % of its limit on inputs, outputs, caches and images',
+    'the project shopping has used 100 % of its limit on inputs, outputs and lasting content',
     'the project shop/web has used 90 % of its limit on logs',
     'the member b has used 85 % of its limit on blobs that cannot be evicted',
     null,
