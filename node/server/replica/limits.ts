@@ -25,7 +25,7 @@ export const REPLICA_LIMITS = {
   heldEntries: 100_000,
   heldBytes: 256 * 1024 * 1024,
   /** Both are this many times larger while a follower fetches a snapshot and catches up, which can take many minutes. */
-  heldForSnapshot: 4,
+  heldForSnapshot: 8,
 } as const;
 
 export const REPLICA_TIMES = {
