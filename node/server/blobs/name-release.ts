@@ -85,8 +85,9 @@ export class NameRelease {
   }
 
   #below(project: string): Promise<readonly ContentName[]> {
-    const { names } = this.#dependencies.replica.state;
-    return this.#inOrder(names.values().filter((name) => isInProject(name.project, project)));
+    const { project: byProject } = this.#dependencies.replica.state.names.by;
+    const projects = byProject.terms().filter((term) => isInProject(String(term), project));
+    return this.#inOrder(projects.flatMap((term) => byProject.of(term).from()));
   }
 
   /** Those of the names that may give way now. */
