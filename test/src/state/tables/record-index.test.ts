@@ -29,7 +29,11 @@ function expectIndexed(table: ReturnType<typeof newTable>, rank: number): void {
 }
 
 it('finds what a search through the table finds, whatever the order of the changes was', () => {
-  const row = fc.record({ key: fc.constantFrom(...'abcdef'), term: fc.constantFrom(null, 0, 1), rank: fc.nat(3) });
+  const row = fc.record({
+    key: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'),
+    term: fc.constantFrom(null, 0, 1),
+    rank: fc.nat(3),
+  });
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.constantFrom('set', 'delete'), row), { size: 'medium' }), (changes) => {
       const table = newTable();
