@@ -38,16 +38,17 @@ export async function cancelSuperseded(
 /** Returns groups among which are those of the running pipelines with the same origin. */
 async function findRivals(
   client: QuorateClient,
-  { id, project, labels }: GroupView,
+  { project, labels }: GroupView,
   controller: 'cluster' | 'command',
 ): Promise<readonly GroupView[]> {
   const limit = LIMITS.listMax;
-  // A cluster that does not advance pipelines knows only their groups.
-  if (controller === 'command') return (await client.groups.list({ limit })).items;
+  // Pipelines that a command advances exist only as groups.
+  const { items: newest } = await client.groups.list({ limit });
+  if (controller === 'command') return newest;
+  // In a busy cluster, the newest groups are those of an hour or two.
   const running = await client.pipelines.list({ project, origin: labels[LABELS.origin], status: ['running'], limit });
-  return await Promise.all(
-    running.items.filter((other) => other.id !== id).map((other) => client.groups.get(other.id)),
-  );
+  const older = running.items.filter((one) => !newest.some(({ id }) => id === one.id));
+  return [...newest, ...(await Promise.all(older.map(({ id }) => client.groups.get(id))))];
 }
 
 function isEarlier({ labels, project, createdAt }: GroupView, than: GroupView): boolean {
