@@ -6,6 +6,7 @@ import { Shares } from '../../../src/base/shares.ts';
 import type { ContentName } from '../../../src/content/content-name.ts';
 import { isInProject } from '../../../src/projects/project-settings.ts';
 import { kindOfName, type NameKind, SPACE_OF_KIND } from '../../../src/space/kinds.ts';
+import { storageOf } from '../../../src/state/admission/quotas.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { limitOf } from '../../../src/state/tables/limit-of.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -23,7 +24,7 @@ const AMOUNTS = {
   allContentParts: ({ parts }: ContentName) => parts.length,
 } as const;
 
-/** When names take the first part of a limit, they give way until they take the second. */
+/** When the first part of a limit is used, names give way until the second is. */
 const FULL_PART = 0.9;
 const TRIMMED_PART = 0.8;
 
@@ -67,8 +68,24 @@ export class NameRelease {
     return await this.#delete(candidates.slice(0, Math.ceil(candidates.length / 2)));
   }
 
-  /** Keeps room in the limits on the number of names. The projects with most lose. @throws as `Replica.propose` */
+  /** Keeps room in the limits that `apply` enforces, because nothing gives way there. @throws as `Replica.propose` */
   async keepRoom(): Promise<void> {
+    await this.#keepRoomForNames();
+    await this.#keepRoomInProjects();
+  }
+
+  /** A project's outputs fill its limit `storage` without being admitted, and then its jobs are refused. */
+  async #keepRoomInProjects(): Promise<void> {
+    const { state } = this.#dependencies.replica;
+    for (const [project, { limits }] of state.projects) {
+      const { files } = storageOf(state, project);
+      if (limits.storageBytes === null || files < limits.storageBytes * FULL_PART) continue;
+      await this.#delete(takeBytes(await this.#below(project), files - limits.storageBytes * TRIMMED_PART));
+    }
+  }
+
+  /** The projects with most names lose. */
+  async #keepRoomForNames(): Promise<void> {
     const { state } = this.#dependencies.replica;
     for (const limit of ['contentNames', 'allContentParts'] as const) {
       const { total } = state.holdings[limit];

@@ -4,7 +4,7 @@ import { NameRelease } from '../../../../node/server/blobs/name-release.ts';
 import type { Principal } from '../../../../src/access/auth.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { limitOf } from '../../../../src/state/tables/limit-of.ts';
-import { changeNames, TestReplica } from '../../../src/builders.ts';
+import { changeNames, setProject, TestReplica } from '../../../src/builders.ts';
 
 /** @param names `SPACE PROJECT NAME` of 10 bytes each, the least recently used first */
 function setUp(...names: readonly string[]) {
@@ -60,4 +60,18 @@ it('keeps room for names, at the cost of the project with most that can give way
   contentNames.add('images', limitOf(applied.state, 'contentNames') * 0.9);
   await release.keepRoom();
   expect(left()).toBe('5');
+});
+
+it('keeps room below the limit of a project, for the outputs of its next jobs', async () => {
+  const { applied, release, left } = setUp('cache b 1');
+  for (const [name, bytes] of Object.entries({ old: 15, new: 75 })) {
+    applied.at += 1;
+    applied.local(changeNames(['cache', 'a/web', name], { bytes }));
+  }
+  applied.local(setProject('a', { limits: { storageBytes: 101 } }));
+  await release.keepRoom();
+  expect(left()).toBe('1 old new');
+  applied.local(setProject('a', { limits: { storageBytes: 100 } }));
+  await release.keepRoom();
+  expect(left()).toBe('1 new');
 });
