@@ -203,6 +203,8 @@ class JobSpec(TypedDict, total=False):
     """What to do when no runner of the cluster could ever run the job, even an idle one: let it `wait`, the default, or `refuse` it."""
     retention: str
     """A duration from `1s` to `365d`: how long it is kept once it is final. Default: `7d`."""
+    outputsRetention: str
+    """A duration: after this time its outputs are the first to give way when space runs out. Default and maximum: its `retention`."""
 
 
 class BatchOutputsOf(TypedDict, total=False):
@@ -306,6 +308,8 @@ class BatchJobSpec(_BatchJobSpec, total=False):
     """What to do when no runner of the cluster could ever run the job, even an idle one: let it `wait`, the default, or `refuse` it."""
     retention: str
     """A duration from `1s` to `365d`: how long it is kept once it is final. Default: `7d`."""
+    outputsRetention: str
+    """A duration: after this time its outputs are the first to give way when space runs out. Default and maximum: its `retention`."""
     ref: str
     """Its name within the batch, of at most 128 characters."""
 
@@ -425,6 +429,8 @@ class SubmittedJobSpec(_SubmittedJobSpec, total=False):
     """What to do when no runner of the cluster could ever run the job, even an idle one: let it `wait`, the default, or `refuse` it."""
     retention: str
     """A duration from `1s` to `365d`: how long it is kept once it is final. Default: `7d`."""
+    outputsRetention: str
+    """A duration: after this time its outputs are the first to give way when space runs out. Default and maximum: its `retention`."""
 
 
 class _AttemptUsage(TypedDict):
