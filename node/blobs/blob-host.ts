@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import { withTimeout } from '../../src/async/with-timeout.ts';
 import { Fault, Rejection } from '../../src/base/errors.ts';
 import { levelHas } from '../../src/base/features.ts';
 import type { NodeId } from '../../src/base/ids.ts';
@@ -47,6 +46,7 @@ import { SmallReads } from './cluster/small-reads.ts';
 import { exportBlobs, type ExportedStore } from './export-blobs.ts';
 import { FolderCheck } from './local/folder-check.ts';
 import { logsAccount } from './local/accounts.ts';
+import { boundedRelease } from './local/bounded-release.ts';
 import type { ReleaseNames } from './local/eviction.ts';
 import type { LocalStore } from './local/local-store.ts';
 import { checkDisk, openLocalStore } from './local/open-local-store.ts';
@@ -327,14 +327,8 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
 
   /** Lets evictions delete names. If that fails or takes long, other content gives way instead. */
   releaseNamesWith(release: ReleaseNames): void {
-    this.#releaseNames = async (project, kind, part) => {
-      try {
-        return (await withTimeout(release(project, kind, part), this.#limits.releaseMs)) === true;
-      } catch (err) {
-        this.#logger.info({ err, project, kind }, 'names could not be deleted to make room');
-        return false;
-      }
-    };
+    const clock = (): number => performance.now();
+    this.#releaseNames = boundedRelease({ release, logger: this.#logger, clock }, this.#limits);
   }
 
   /** What the blobs of this node are used for. Null while that is unknown, as shortly after the start. */

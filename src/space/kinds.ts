@@ -14,6 +14,9 @@ export type BlobKind = (typeof BLOB_KINDS)[number];
 export const NAME_KINDS = ['caches', 'sources', 'testResults', 'replacedImages'] as const;
 export type NameKind = (typeof NAME_KINDS)[number];
 
+/** Unfinished work can hold names of these kinds: a job its image, and a test run its results. */
+export const HOLDABLE_KINDS: readonly string[] = ['testResults', 'replacedImages'] satisfies NameKind[];
+
 export type SpaceKind = BlobKind | NameKind;
 
 export const SPACE_OF_KIND: Readonly<Record<NameKind, string>> = {

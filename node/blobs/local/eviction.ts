@@ -15,6 +15,7 @@ import { keyOf, type Survey, type SurveyDependencies, type SurveyedHolding, Surv
 export type ReleaseNames = (project: string, kind: NameKind, part: number) => Promise<boolean>;
 
 export interface EvictionDependencies extends SurveyDependencies {
+  readonly needed: SurveyDependencies['needed'] & Pick<NeededBlobs, 'crowding'>;
   readonly quotas: () => NeededBlobs['quotas'];
   /** For each blob, whether its other copies are where they should be, so that this one may be evicted. */
   readonly mayEvict: (names: readonly BlobName[]) => Promise<readonly boolean[]>;
@@ -24,6 +25,9 @@ export interface EvictionDependencies extends SurveyDependencies {
 }
 
 type Search = Pick<SurveyedHolding, 'from'>;
+
+/** The part of the names that gives way when they have too many files or folders. */
+const CROWDING_PART = 1 / 2;
 
 /**
  * Frees space as `chooseLosses` decides. Never evicts blobs that are needed, nor blobs that lack a copy on another member
@@ -61,16 +65,16 @@ export class Eviction {
   async free({ bytes, least }: Shortage): Promise<number> {
     const { capacityBytes, quotas, now } = this.#dependencies;
     if (now() < this.#pausedUntil) return 0;
+    await this.#releaseCrowding();
     let freed = 0;
     let survey = await this.#surveyor.available();
     // An earlier survey may lack what can give way by now, so a put is refused only after a new one.
     let isNew = this.#surveyor.isQuick;
     while (survey !== null && freed < bytes) {
       const pressure = { bytes: bytes - freed, least: least - freed, capacityBytes: capacityBytes(), quotas: quotas() };
-      const losses = chooseLosses(survey.holdings, pressure);
-      const taken = await this.#take(survey, losses, bytes - freed);
-      freed += taken.bytes;
-      isNew &&= !taken.hasReleasedNames;
+      const losses = chooseLosses(holdingsToOffer(survey), pressure);
+      freed += await this.#applyLosses(survey, losses, bytes - freed);
+      isNew &&= !survey.hasReleasedNames;
       const isExhausted = losses.length === 0;
       if (isExhausted && (isNew || freed >= least)) break;
       if (isExhausted || (!isNew && this.#surveyor.isQuick)) {
@@ -82,32 +86,48 @@ export class Eviction {
     return freed;
   }
 
-  /** Takes losses until these bytes are free. Deleted names end that too, because only a survey finds their blobs. */
-  async #take(
-    survey: Survey,
-    losses: readonly Loss<SurveyedHolding>[],
-    wanted: number,
-  ): Promise<{ readonly bytes: number; readonly hasReleasedNames: boolean }> {
+  /** While names have too many files or folders, the inputs of jobs are not marked, or nothing can be evicted at all. */
+  async #releaseCrowding(): Promise<void> {
+    const { needed, releaseNames } = this.#dependencies;
+    await needed.mark();
+    let isReleased = true;
+    while (isReleased && needed.crowding().length > 0) {
+      // The counts may include names that are gone.
+      needed.forgetStale();
+      await needed.mark();
+      isReleased = false;
+      for (const { project, kind } of needed.crowding()) {
+        if (await releaseNames(project, kind, CROWDING_PART)) isReleased = true;
+      }
+    }
+  }
+
+  /**
+   * Stops when the wanted bytes are free, and when names were deleted, because only a survey finds their blobs.
+   * @returns the bytes freed
+   */
+  async #applyLosses(survey: Survey, losses: readonly Loss<SurveyedHolding>[], wanted: number): Promise<number> {
     let bytes = 0;
     for (const loss of losses) {
       if (bytes >= wanted) break;
       const { kind } = loss.holding;
       if (isNameKind(kind)) {
-        if (await this.#release(loss, kind)) return { bytes, hasReleasedNames: true };
-        continue;
+        if (!(await this.#release(loss, kind))) continue;
+        survey.hasReleasedNames = true;
+        break;
       }
       const freed = await this.#evict(loss);
       survey.evictedBytes += freed;
       bytes += freed;
     }
-    return { bytes, hasReleasedNames: false };
+    return bytes;
   }
 
   async #release({ holding, bytes }: Loss<SurveyedHolding>, kind: NameKind): Promise<boolean> {
     const part = Math.max(bytes / holding.bytes, this.#limits.releasedPart);
-    const isReleased = await this.#dependencies.releaseNames(holding.project, kind, part);
-    holding.bytes = isReleased ? Math.floor(holding.bytes * (1 - part)) : 0;
-    return isReleased;
+    // Deleting names frees nothing before the next survey, so a holding that was offered again would lose all of them.
+    holding.bytes = 0;
+    return await this.#dependencies.releaseNames(holding.project, kind, part);
   }
 
   /** Evicts the oldest blobs of a holding. If it has too few that may go, it counts as empty. @returns the bytes freed */
@@ -158,6 +178,11 @@ export class Eviction {
     }
     return freed;
   }
+}
+
+/** The blobs of deleted names must go before recent ones, even if that means waiting for the survey that finds them. */
+function holdingsToOffer({ holdings, hasReleasedNames }: Survey): readonly SurveyedHolding[] {
+  return hasReleasedNames ? holdings.filter(({ age }) => age !== 'recent') : holdings;
 }
 
 /** Removes up to twice the required bytes from the list, because some of the blobs may have to stay. */

@@ -50,7 +50,7 @@ export interface StoreHooks {
 
 /** For a single node: no blob has to be on another one. */
 const STANDALONE_HOOKS: StoreHooks = {
-  needed: { mark: async () => true, has: () => false, forgetStale: () => false, parts: () => [] },
+  needed: { mark: async () => true, has: () => false, forgetStale: () => false, parts: () => [], crowding: () => [] },
   quotas: () => new Map(),
   releaseNames: async () => false,
   expectShare: async () => {},
@@ -118,6 +118,7 @@ export class LocalStore {
           has: (name, size) => this.#hooks.needed.has(name, size),
           forgetStale: () => this.#hooks.needed.forgetStale(),
           parts: () => this.#hooks.needed.parts(),
+          crowding: () => this.#hooks.needed.crowding(),
         },
         quotas: () => this.#hooks.quotas(),
         releaseNames: (project, kind, part) => this.#hooks.releaseNames(project, kind, part),

@@ -31,6 +31,8 @@ export interface Survey {
   readonly usage: SpaceUsage;
   /** The bytes that were evicted since then. */
   evictedBytes: number;
+  /** Whether names were deleted since then. No holding has their blobs. */
+  hasReleasedNames: boolean;
 }
 
 /**
@@ -107,7 +109,7 @@ export class Surveyor {
     return survey;
   }
 
-  /** @param most it ends after this many blobs that are not needed, and then leaves out the names */
+  /** @param most the count ends after this many blobs that are not needed, and then leaves out the names */
   async #count(most: number): Promise<Survey | null> {
     const { index, needed, capacityBytes, now } = this.#dependencies;
     const start = { capacityBytes: capacityBytes(), bytes: index.bytes, countedAt: now() };
@@ -135,7 +137,7 @@ export class Surveyor {
       isNameKind(use) ? [{ project, kind: use, age: 'usual', bytes, from: 0 }] : [],
     );
     const usage = { ...start, parts: usageOf([...holdings.values()], parts) };
-    return { holdings: [...holdings.values(), ...ofNames], usage, evictedBytes: 0 };
+    return { holdings: [...holdings.values(), ...ofNames], usage, evictedBytes: 0, hasReleasedNames: false };
   }
 }
 

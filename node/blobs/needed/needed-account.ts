@@ -1,5 +1,14 @@
 import { Semaphore } from '../../../src/async/semaphore.ts';
-import { type Need, type NeededPart, type NeededSize, type Precision, PRECISIONS, USES } from './needs.ts';
+import { HOLDABLE_KINDS, isNameKind } from '../../../src/space/kinds.ts';
+import {
+  type NamesOfKind,
+  type Need,
+  type NeededPart,
+  type NeededSize,
+  type Precision,
+  PRECISIONS,
+  USES,
+} from './needs.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { NeededSet, type NeededSetDependencies, type Totals } from './needed-set.ts';
 
@@ -106,7 +115,32 @@ export class NeededAccount {
   size(): Omit<NeededSize, 'share'> {
     const ofInputs = this.#sets.values().filter(({ use }) => use === 'inputs');
     const inputs = new Map(ofInputs.map(({ project, bytes }) => [project, bytes] as const));
-    return { bytes: this.totals.bytes, inputs, hasTooManyEntries: this.#hasTooManyEntries() };
+    return {
+      bytes: this.totals.bytes,
+      inputs,
+      hasTooManyEntries: this.#hasTooManyEntries(),
+      isCrowdedByNames: this.isCrowdedByNames,
+      holdableBytes: this.#sumOf('bytes', (use) => HOLDABLE_KINDS.includes(use)),
+    };
+  }
+
+  /** Whether a limit on entries is exceeded, and the names that give way use more than half of it. */
+  get isCrowdedByNames(): boolean {
+    const isCrowded = (entries: 'folders' | 'files', limit: number): boolean =>
+      this.totals[entries] > limit && this.#sumOf(entries, isNameKind) > limit / 2;
+    return isCrowded('folders', this.#limits.projectFolders) || isCrowded('files', this.#limits.projectFiles);
+  }
+
+  /** The folders of the names that give way. */
+  get foldersOfNames(): number {
+    return this.#sumOf('folders', isNameKind);
+  }
+
+  /** The names that give way and have folders. */
+  namesOfTrees(): readonly NamesOfKind[] {
+    return [...this.#sets.values()].flatMap(({ project, use, folders }) =>
+      isNameKind(use) && folders > 0 ? [{ project, kind: use }] : [],
+    );
   }
 
   /** As far as they have been read. */
@@ -135,6 +169,10 @@ export class NeededAccount {
   #restart(set: NeededSet): void {
     set.restart();
     if (this.#idleSince.delete(set)) this.#sets.delete(keyOfSet(set));
+  }
+
+  #sumOf(amount: keyof Totals, isCounted: (use: Need['use']) => boolean): number {
+    return this.#sets.values().reduce((sum, set) => (isCounted(set.use) ? sum + set[amount] : sum), 0);
   }
 
   #isCut(): boolean {

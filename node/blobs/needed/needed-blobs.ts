@@ -12,6 +12,7 @@ import { NeededAccount } from './needed-account.ts';
 import type { NeededSetDependencies } from './needed-set.ts';
 import {
   isExempt,
+  type NamesOfKind,
   type Need,
   type NeededChange,
   type NeededPart,
@@ -35,6 +36,14 @@ export interface NeededBlobsDependencies {
 
 /** Sizes of single blobs that are remembered, because other members may have to be asked for them. */
 const KNOWN_SIZES = 100_000;
+
+const NOTHING_NEEDED: Omit<NeededSize, 'share'> = {
+  bytes: 0,
+  inputs: new Map(),
+  hasTooManyEntries: false,
+  isCrowdedByNames: false,
+  holdableBytes: 0,
+};
 
 /**
  * The blobs that projects keep from eviction, and their size. Trees are read only when something is to be evicted or
@@ -108,7 +117,7 @@ export class NeededBlobs {
       if (!(err instanceof Fault)) throw err;
       this.#dependencies.logger.info({ err, project }, 'a folder that a project needs cannot be measured now');
     });
-    const size = account?.size() ?? { bytes: 0, inputs: new Map(), hasTooManyEntries: false };
+    const size = account?.size() ?? NOTHING_NEEDED;
     return { ...size, share: this.#shareOf(name) };
   }
 
@@ -148,9 +157,21 @@ export class NeededBlobs {
     return this.#isKnown && (await this.#marking.run(() => this.#markChanged()));
   }
 
-  /** The sizes of what is marked. They include dropped needs until `forgetStale` is called. */
+  /** The sizes of what is marked, which include dropped needs until `forgetStale` is called. */
   parts(): readonly NeededPart[] {
     return [...this.#accounts.values()].flatMap((account) => account.parts());
+  }
+
+  /**
+   * The names that must give way because their project, or all projects together, have more entries than a node tracks.
+   * Like `parts`, the counts include dropped needs.
+   */
+  crowding(): readonly NamesOfKind[] {
+    const { neededFolders } = this.#limits;
+    const foldersMax = this.#countFolders() > neededFolders ? neededFolders / 2 / this.#accounts.size : Infinity;
+    return [...this.#accounts.values()]
+      .filter((account) => account.isCrowdedByNames || account.foldersOfNames > foldersMax)
+      .flatMap((account) => account.namesOfTrees());
   }
 
   async #markChanged(): Promise<boolean> {

@@ -14,7 +14,7 @@ export interface NeededSetDependencies {
 }
 
 export interface Totals {
-  /** In those of an account, without the names that give way. */
+  /** The totals of an account leave out the bytes of names that give way. */
   bytes: number;
   folders: number;
   files: number;
@@ -78,6 +78,14 @@ export class NeededSet {
 
   get bytes(): number {
     return this.#walk.bytes;
+  }
+
+  get folders(): number {
+    return this.#walk.folders;
+  }
+
+  get files(): number {
+    return this.#walk.files;
   }
 
   get dropped(): number {

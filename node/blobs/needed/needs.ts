@@ -1,7 +1,7 @@
 import { formatSize } from '../../../src/api/wording/format.ts';
 import { type Refusal, refuseOver } from '../../../src/base/refusal.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
-import { NAME_KINDS } from '../../../src/space/kinds.ts';
+import { NAME_KINDS, type NameKind } from '../../../src/space/kinds.ts';
 
 /**
  * What a project needs content for. If not all of it may stay, the uses count in this order. `names` are the lasting ones.
@@ -24,6 +24,12 @@ export interface Need {
 /** The size of all that a project needs for one use, with one copy of each blob. */
 export interface NeededPart extends Pick<Need, 'project' | 'use'> {
   readonly bytes: number;
+}
+
+/** The names of one project and kind. */
+export interface NamesOfKind {
+  readonly project: string;
+  readonly kind: NameKind;
 }
 
 export interface StorageLimits {
@@ -66,6 +72,10 @@ export interface NeededSize {
   readonly inputs: ReadonlyMap<string, number>;
   /** Their trees have more files or folders than a node tracks for them, and were not read completely. */
   readonly hasTooManyEntries: boolean;
+  /** Names that give way have so many of those entries that deleting some of them helps. */
+  readonly isCrowdedByNames: boolean;
+  /** The size of their names of the `HOLDABLE_KINDS`, which `bytes` does not include. */
+  readonly holdableBytes: number;
 }
 
 export function keyOfNeed({ project, use, content, digest }: Need): string {

@@ -8,6 +8,9 @@ import { findUnusedImage, imageExpiryOf, type UnusedReason } from '../../../src/
 import type { Command } from '../../../src/state/proposal.ts';
 import type { Replica } from '../replica/replica.ts';
 
+/** What happens to the names that unfinished work holds. */
+export type HeldNames = 'spared' | 'included';
+
 export interface ImageReleaseDependencies {
   readonly replica: Pick<Replica, 'state' | 'isLeader' | 'propose'>;
   /** Whether unfinished work may need a tag or a manifest. */
@@ -30,12 +33,12 @@ export class ImageRelease {
   }
 
   /** Null if the manifest must stay, has changed since it was read, or can go only together with another one. */
-  deletionOf(manifest: ContentName, reason: UnusedReason): Command | null {
+  deletionOf(manifest: ContentName, reason: UnusedReason, held: HeldNames = 'spared'): Command | null {
     const { replica, isNeeded, now } = this.#dependencies;
     const { project, name, digest } = manifest;
     if (replica.state.names.in(IMAGE_SPACE, project).get(name) !== manifest) return null;
     const image = findUnusedImage(replica.state, manifest, reason, now());
-    if (image === null || image.names.some(isNeeded)) return null;
+    if (image === null || (held === 'spared' && image.names.some(isNeeded))) return null;
     return { kind: 'deleteUnusedImage', project, path: pathOfImage(name), digest, reason, usedAt: image.usedAt };
   }
 

@@ -4,17 +4,21 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { Shares } from '../../../src/base/shares.ts';
 import type { ContentName } from '../../../src/content/content-name.ts';
-import { isInProject } from '../../../src/projects/project-settings.ts';
-import { kindOfName, type NameKind, SPACE_OF_KIND } from '../../../src/space/kinds.ts';
+import { isInProject, topLevelOf } from '../../../src/projects/project-settings.ts';
+import { HOLDABLE_KINDS, kindOfName, type NameKind, SPACE_OF_KIND } from '../../../src/space/kinds.ts';
 import { storageOf } from '../../../src/state/admission/quotas.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { limitOf } from '../../../src/state/tables/limit-of.ts';
+import type { NeededSize } from '../../blobs/needed/needs.ts';
 import type { Replica } from '../replica/replica.ts';
+import type { HeldNames } from './image-release.ts';
 
 export interface NameReleaseDependencies {
   readonly replica: Pick<Replica, 'state' | 'propose'>;
-  /** The command that deletes a replaced image. Null: unfinished work needs it, or it goes only with another manifest. */
-  readonly deletionOfImage: (name: ContentName) => Command | null;
+  /** The command that deletes a replaced image. Null: it is spared, or it goes only with another manifest. */
+  readonly deletionOfImage: (name: ContentName, held: HeldNames) => Command | null;
+  /** Measures a top-level project exactly. */
+  readonly measure: (project: string) => Promise<Pick<NeededSize, 'bytes' | 'holdableBytes' | 'share'>>;
   readonly logger: Logger;
 }
 
@@ -27,6 +31,8 @@ const AMOUNTS = {
 /** When the first part of a limit is used, names give way until the second is. */
 const FULL_PART = 0.9;
 const TRIMMED_PART = 0.8;
+/** The names that give way keep this part, or one project with many lasting names would leave no caches to the others. */
+const KEPT_PART = 0.05;
 
 /** Examining this many replaced images takes about 5 ms, during which consensus waits. */
 const NAMES_PER_TURN = 1000;
@@ -47,6 +53,7 @@ export class NameRelease {
       .values()
       .filter((name) => kindOfName(name) === kind);
     const candidates = await this.#inOrder(ofKind);
+    if (candidates.length === 0 && HOLDABLE_KINDS.includes(kind)) return await this.#releaseAboveShare(project);
     // The names may share most of their content, so their sizes say only how they compare with each other.
     return await this.#delete(takeBytes(candidates, part * bytesOf(candidates)));
   }
@@ -94,42 +101,60 @@ export class NameRelease {
       const candidates = (await this.#inOrder(state.names.values())).filter((name) => amountOf(name) > 0);
       const shares = new Shares();
       for (const name of candidates) shares.add(name.project, amountOf(name));
-      const surplus = shares.surplus(
-        Math.max(0, shares.total - Math.ceil(total - limitOf(state, limit) * TRIMMED_PART)),
-      );
+      const excess = Math.ceil(total - limitOf(state, limit) * TRIMMED_PART);
+      const surplus = shares.surplus(Math.max(Math.floor(limitOf(state, limit) * KEPT_PART), shares.total - excess));
       await this.#delete(candidates.filter((name) => surplus.take(name.project, amountOf(name))));
     }
   }
 
-  #below(project: string): Promise<readonly ContentName[]> {
-    const { project: byProject } = this.#dependencies.replica.state.names.by;
-    const projects = byProject.terms().filter((term) => isInProject(String(term), project));
-    return this.#inOrder(projects.flatMap((term) => byProject.of(term).from()));
+  /**
+   * Admission does not count the names that unfinished work holds, so they are protected only within the share of their
+   * project. Otherwise a team could fill the store with replaced images that its jobs name.
+   */
+  async #releaseAboveShare(project: string): Promise<boolean> {
+    const team = topLevelOf(project);
+    const { bytes, holdableBytes, share } = await this.#dependencies.measure(team);
+    const excess = bytes + holdableBytes - share;
+    if (excess <= 0) return false;
+    for (const held of ['spared', 'included'] as const) {
+      const candidates = (await this.#below(team, held)).filter(isHoldable);
+      if (candidates.length > 0) return await this.#delete(takeBytes(candidates, excess), held);
+    }
+    return false;
   }
 
-  /** Those of the names that may give way now. */
-  async #inOrder(names: IteratorObject<ContentName>): Promise<readonly ContentName[]> {
+  #below(project: string, held: HeldNames = 'spared'): Promise<readonly ContentName[]> {
+    const { project: byProject } = this.#dependencies.replica.state.names.by;
+    const projects = byProject.terms().filter((term) => isInProject(String(term), project));
+    return this.#inOrder(
+      projects.flatMap((term) => byProject.of(term).from()),
+      held,
+    );
+  }
+
+  /** The names that may give way now, the least recently used first. */
+  async #inOrder(names: IteratorObject<ContentName>, held: HeldNames = 'spared'): Promise<readonly ContentName[]> {
     const candidates: ContentName[] = [];
     for (const [at, name] of names.toArray().entries()) {
       if (at > 0 && at % NAMES_PER_TURN === 0) await nextTurn();
-      if (this.#mayGiveWay(name)) candidates.push(name);
+      if (this.#mayGiveWay(name, held)) candidates.push(name);
     }
     return candidates.sort((a, b) => a.usedAt - b.usedAt);
   }
 
-  #mayGiveWay(name: ContentName): boolean {
+  #mayGiveWay(name: ContentName, held: HeldNames): boolean {
     const { replica, deletionOfImage } = this.#dependencies;
     const kind = kindOfName(name);
-    if (kind === 'replacedImages') return deletionOfImage(name) !== null;
-    if (kind === 'testResults') return replica.state.testRuns.get(name.name)?.state !== 'running';
+    if (kind === 'replacedImages') return deletionOfImage(name, held) !== null;
+    if (kind === 'testResults' && held === 'spared') return replica.state.testRuns.get(name.name)?.state !== 'running';
     return kind !== null;
   }
 
   /** @returns whether any name is gone. One that was set again meanwhile stays. */
-  async #delete(names: readonly ContentName[]): Promise<boolean> {
+  async #delete(names: readonly ContentName[], held: HeldNames = 'spared'): Promise<boolean> {
     const { replica, logger } = this.#dependencies;
     for (let from = 0; from < names.length; from += LIMITS.namesAtOnce) {
-      const commands = this.#commandsFor(names.slice(from, from + LIMITS.namesAtOnce));
+      const commands = this.#commandsFor(names.slice(from, from + LIMITS.namesAtOnce), held);
       if (commands.length > 0) await replica.propose(SYSTEM, commands);
     }
     const gone = names.filter(({ space, project, name }) => !replica.state.names.in(space, project).has(name));
@@ -137,14 +162,19 @@ export class NameRelease {
     return gone.length > 0;
   }
 
-  #commandsFor(names: readonly ContentName[]): readonly Command[] {
+  #commandsFor(names: readonly ContentName[], held: HeldNames): readonly Command[] {
     const { images = [], others = [] } = Object.groupBy(names, (name) =>
       kindOfName(name) === 'replacedImages' ? 'images' : 'others',
     );
-    const commands = images.flatMap((image) => this.#dependencies.deletionOfImage(image) ?? []);
+    const commands = images.flatMap((image) => this.#dependencies.deletionOfImage(image, held) ?? []);
     const deleted = others.map(({ space, project, name, digest }) => ({ space, project, name, digest }));
     return deleted.length === 0 ? commands : [...commands, { kind: 'changeNames', set: [], deleted, owner: null }];
   }
+}
+
+function isHoldable(name: ContentName): boolean {
+  const kind = kindOfName(name);
+  return kind !== null && HOLDABLE_KINDS.includes(kind);
 }
 
 /** The first names that have these bytes together, and at least one. */

@@ -67,7 +67,12 @@ export async function openBlobs(
   let feed: NeedFeed | null = null;
   const isNeeded = (image: ContentName): boolean => feed?.needsImage(image) ?? true;
   const images = new ImageRelease({ replica, isNeeded, now: Date.now, logger });
-  const names = new NameRelease({ replica, deletionOfImage: (name) => images.deletionOf(name, 'replaced'), logger });
+  const names: NameRelease = new NameRelease({
+    replica,
+    deletionOfImage: (name, held) => images.deletionOf(name, 'replaced', held),
+    measure: (project) => blobs.measure(project, 'exact'),
+    logger,
+  });
   const blobs = shutdown.adopt(
     await startBlobClient(
       {

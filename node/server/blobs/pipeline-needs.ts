@@ -19,7 +19,7 @@ export interface PipelineNeedsDependencies {
 }
 
 interface Running {
-  /** Its plan, its decisions and its sources. */
+  /** The plan, the decisions and the sources of the pipeline. */
   own: readonly Need[];
   readonly ofJobs: Map<JobId, readonly Need[]>;
 }

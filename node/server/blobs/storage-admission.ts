@@ -156,7 +156,7 @@ export class StorageAdmission implements ProposalGate {
   async #makeRoom(claim: Claim, quota: Quota | null, size: NeededSize): Promise<boolean> {
     const { names } = this.#dependencies;
     if (!claim.mayReleaseNames || !isWithinShare(claim, size)) return false;
-    if (quota === null) return await names.releaseHalf(topLevelOf(claim.project));
+    if (quota === null) return size.isCrowdedByNames && (await names.releaseHalf(topLevelOf(claim.project)));
     // Deleting a name that the claim replaces would not help: the quota already counts it as gone.
     return await names.releaseBytes(quota.project, quota.bytes - quota.value, (name) => claim.names.has(nameKey(name)));
   }

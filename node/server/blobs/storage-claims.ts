@@ -35,7 +35,7 @@ export function needsOfOutputs({ past, plan: { project } }: Job): readonly Need[
   return digest === undefined ? NONE : [{ project, use: 'outputs', content: 'tree', digest }];
 }
 
-/** They are equal to the needs of the jobs that get these sources, and so count once. */
+/** The jobs that get these sources have the same needs, so the sources count once. */
 export function needsOfSources({ project, sources = [] }: Pick<Pipeline, 'project' | 'sources'>): readonly Need[] {
   return sources.map((digest) => ({ project, use: 'inputs', content: 'tree', digest }));
 }

@@ -74,7 +74,13 @@ export class SimStore implements Pick<LocalStore, Reading | Changing> {
       setNote: (name, text) => this.#io(() => void disk.notes.set(name, text)),
       accountOf: async () => undefined,
     };
-    const needed = { mark: async () => true, has: isNeeded, forgetStale: () => false, parts: () => [] };
+    const needed = {
+      mark: async () => true,
+      has: isNeeded,
+      forgetStale: () => false,
+      parts: () => [],
+      crowding: () => [],
+    };
     this.#eviction = new Eviction(
       {
         index: this.index,

@@ -35,7 +35,12 @@ export class Member {
       this.#purger.changed(events);
     });
     const images = new ImageRelease({ replica, isNeeded: (image) => this.#feed.needsImage(image), now, logger });
-    const names = new NameRelease({ replica, deletionOfImage: (name) => images.deletionOf(name, 'replaced'), logger });
+    const names: NameRelease = new NameRelease({
+      replica,
+      deletionOfImage: (name, held) => images.deletionOf(name, 'replaced', held),
+      measure: (project) => store.needed.measure(project, 'exact'),
+      logger,
+    });
     const store = new MemoryStore(
       { releaseNames: (project, kind, part) => names.releasePart(project, kind, part), onEvicted, logger },
       { capacityBytes: STORE_BYTES, limits },

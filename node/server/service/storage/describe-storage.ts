@@ -25,7 +25,7 @@ export interface MemberAnswer {
 
 export interface StorageSources {
   readonly self: NodeId;
-  /** Those that this member knows. */
+  /** The uses of the limits that this member knows. */
   readonly uses: readonly LimitUse[];
   readonly answers: readonly MemberAnswer[];
 }

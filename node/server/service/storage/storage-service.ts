@@ -30,7 +30,7 @@ export interface StorageQuery {
   readonly consistency: Consistency;
 }
 
-/** Tells clients what uses the space of the members, and how full the limits are. */
+/** Reports what uses the space of the members, and how full the limits are. */
 export class StorageService {
   readonly #dependencies: StorageServiceDependencies;
 
@@ -49,7 +49,7 @@ export class StorageService {
     return describeStorage({ self, uses: limits.uses, answers }, selection);
   }
 
-  /** As of the last review. It costs so little that every open console can ask. */
+  /** The answer comes from the last review, so every open console can ask for it. */
   warnings(rights: Rights): LimitUsesView {
     const { self, limits } = this.#dependencies;
     const uses = limits.uses.filter((use) => use.project !== null && needsWarning(use));

@@ -5,7 +5,7 @@ import { buildCacheAccount, logsAccount } from '../../../../node/blobs/local/acc
 import type { UsedBlob, UseQuery } from '../../../../node/blobs/local/blob-index.ts';
 import { Eviction, type EvictionDependencies } from '../../../../node/blobs/local/eviction.ts';
 import { RecentBlobs } from '../../../../node/blobs/local/recent-blobs.ts';
-import type { NeededPart } from '../../../../node/blobs/needed/needs.ts';
+import type { NamesOfKind, NeededPart } from '../../../../node/blobs/needed/needs.ts';
 import { type BlobName, blobName } from '../../../../src/content/cas/digest.ts';
 import { pageOfUses } from '../../../support/page-of-uses.ts';
 
@@ -37,7 +37,13 @@ function storeOf(labels: string, some: Partial<EvictionDependencies> = {}, limit
     blobs.set(at, { name, account, size: SIZE, lastUse: time + at, inline: false });
   };
   for (const label of labels.split(' ')) add(label);
-  const state = { now: NOW, needed: new Set<number>(), parts: [] as NeededPart[], surveys: 0 };
+  const state = {
+    now: NOW,
+    needed: new Set<number>(),
+    parts: [] as NeededPart[],
+    crowding: [] as NamesOfKind[],
+    surveys: 0,
+  };
   const recent = new RecentBlobs(() => state.now, BLOB_LIMITS);
   const index = {
     get blobs() {
@@ -53,6 +59,7 @@ function storeOf(labels: string, some: Partial<EvictionDependencies> = {}, limit
     has: (name: BlobName) => state.needed.has(numberOf(name)),
     forgetStale: () => (state.surveys += 1) > 0,
     parts: () => state.parts,
+    crowding: () => state.crowding,
   };
   const capacityBytes = added.length * SIZE;
   const eviction = new Eviction(
@@ -145,7 +152,13 @@ it('waits before the next attempt when nothing could be evicted', async () => {
 });
 
 it('evicts nothing while the needed blobs are unknown', async () => {
-  const needed = { mark: async () => false, has: () => false, forgetStale: () => false, parts: () => [] };
+  const needed = {
+    mark: async () => false,
+    has: () => false,
+    forgetStale: () => false,
+    parts: () => [],
+    crowding: () => [],
+  };
   const { eviction, free } = storeOf('expired cached', { needed });
   expect(await free(1)).toEqual([]);
   expect(await eviction.usage()).toBeNull();
@@ -153,12 +166,12 @@ it('evicts nothing while the needed blobs are unknown', async () => {
 
 describe('names', () => {
   /** The first four blobs have a name each. */
-  function withSources(labels: string, releases: boolean) {
+  function withSources(labels: string, releases: boolean, limits: Partial<BlobLimits> = {}) {
     const releaseNames = vi.fn(async () => {
       if (releases) name([...store.state.needed].slice(1));
       return releases;
     });
-    const store = storeOf(`cached cached cached cached ${labels}`, { releaseNames });
+    const store = storeOf(`cached cached cached cached ${labels}`, { releaseNames }, limits);
     const name = (blobs: readonly number[]): void => {
       store.state.needed = new Set(blobs);
       store.state.parts = [{ project: 'a', use: 'sources', bytes: blobs.length * SIZE }];
@@ -181,6 +194,30 @@ describe('names', () => {
 
   it('that cannot be deleted leave the loss to others', async () => {
     expect(await withSources('output:b', false).free(1)).toEqual([4]);
+  });
+
+  it('are deleted only once for each survey of a large store', async () => {
+    const { eviction, free, releaseNames } = withSources('output:b', true, { quickSurveyBlobs: 1 });
+    await eviction.usage();
+    expect(await free(1)).toEqual([4]);
+    expect(releaseNames).toHaveBeenCalledTimes(1);
+  });
+
+  it('give way before new uploads, even if a large store must be counted again for that', async () => {
+    const { eviction, free } = withSources('upload:b', true, { quickSurveyBlobs: 1 });
+    await eviction.usage();
+    expect(await free(1)).toEqual([0]);
+  });
+
+  it('with too many entries are halved before any blob is evicted', async () => {
+    const { state, free, gone, releaseNames } = withSources('expired:b', true);
+    state.crowding = [{ project: 'a', kind: 'sources' }];
+    releaseNames.mockImplementationOnce(async () => {
+      if (gone().length === 0) state.crowding = [];
+      return true;
+    });
+    expect(await free(1)).toEqual([4]);
+    expect(releaseNames.mock.calls).toEqual([['a', 'sources', 1 / 2]]);
   });
 
   it('are part of the usage, beside work and blobs', async () => {

@@ -539,6 +539,7 @@ describe('space', () => {
         mark: async () => true,
         has: ({ hash }) => isNeeded && hash === nameOf(needed!).hash,
         forgetStale: () => false,
+        crowding: () => [],
         parts: () => [],
       },
       mayEvict: async (names) => names.map(({ hash }) => hash !== nameOf(alone!).hash),

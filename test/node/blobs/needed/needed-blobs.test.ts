@@ -292,6 +292,28 @@ describe('what a project keeps', () => {
     expect(await needed.measure('a', 'jobs')).toMatchObject({ hasTooManyEntries: true });
   });
 
+  it.each([
+    ['of their project', { projectFolders: 4 }],
+    ['of all projects', { neededFolders: 4 }],
+  ])('names the sources that exceed the folders %s', async (_whose, limits) => {
+    const { folders, needed } = setUp(limits);
+    const trees = Array.from({ length: 5 }, (_, at) => formatName(folders.add([`file${at}`])));
+    const cache = treesOf(trees.slice(0, 1), { project: 'b', use: 'caches' });
+    needed.change(all(...cache, ...treesOf(trees.slice(0, 3), { use: 'sources' })));
+    await needed.mark();
+    expect(needed.crowding()).toEqual([]);
+    needed.change({ kind: 'some', added: treesOf(trees.slice(3), { use: 'sources' }), dropped: [] });
+    await needed.mark();
+    expect(needed.crowding()).toEqual([{ project: 'a', kind: 'sources' }]);
+  });
+
+  it('measures the names that its jobs can hold apart from its share', async () => {
+    const { needed } = setUp();
+    const uses = ['names', 'caches', 'testResults', 'replacedImages'] as const;
+    needed.change(all(...uses.flatMap((use) => treesOf([formatName(textOf(use))], { use, content: 'blob' }))));
+    expect(await needed.measure('a', 'exact')).toMatchObject({ bytes: 5, holdableBytes: 10 });
+  });
+
   it('leaves the rest of its share for its uploads', async () => {
     const { folders, needed } = setUp({}, 10 * MB);
     needed.change(all(...inputs(folders.add([file('input', 3 * MB)]))));

@@ -1,6 +1,7 @@
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
 import { ImageRelease } from '../../../../node/server/blobs/image-release.ts';
+import { NameRelease } from '../../../../node/server/blobs/name-release.ts';
 import { NeedFeed } from '../../../../node/server/blobs/need-feed.ts';
 import type { Principal } from '../../../../src/access/auth.ts';
 import { assert } from '../../../../src/base/errors.ts';
@@ -52,7 +53,18 @@ async function setUp(commands: readonly Command[], level: number = FEATURES.unus
     await release.deleteExpired();
     return manifestsIn(applied);
   };
-  return { applied, proposals, change, deletionOf, leftAfter };
+  /** As for a full store, when each manifest has one byte. */
+  const leftWithShare = async (share: number): Promise<readonly string[]> => {
+    const names = new NameRelease({
+      replica,
+      deletionOfImage: (name, held) => release.deletionOf(name, 'replaced', held),
+      measure: async () => ({ bytes: 1, holdableBytes: manifestsIn(applied, 'replaced').length, share }),
+      logger,
+    });
+    await names.releasePart('team', 'replacedImages', 1);
+    return manifestsIn(applied);
+  };
+  return { applied, proposals, change, deletionOf, leftAfter, leftWithShare };
 }
 
 describe('a replaced image', () => {
@@ -101,6 +113,16 @@ describe('a replaced image', () => {
       expect(deletionOf('old')).not.toBeNull();
     },
   );
+
+  it('that a job names gives way only as far as its project exceeds its share', async () => {
+    const { applied, change, leftWithShare } = await setUp([push('1', ['main'])]);
+    for (const number of [2, 3, 4]) {
+      applied.at += 1;
+      change(submit(number, { spec: { image: `team/app@d:${number - 1}` } }), push(`${number}`, ['main']));
+    }
+    expect(await leftWithShare(4)).toEqual(['1', '2', '3', '4']);
+    expect(await leftWithShare(3)).toEqual(['2', '3', '4']);
+  });
 });
 
 describe('images that are not used', () => {

@@ -6,6 +6,8 @@ import type { Command } from '../../../../src/state/proposal.ts';
 import { limitOf } from '../../../../src/state/tables/limit-of.ts';
 import { changeNames, setProject, TestReplica } from '../../../src/builders.ts';
 
+const measure = async () => ({ bytes: 0, holdableBytes: 0, share: Infinity });
+
 /** @param names `SPACE PROJECT NAME` of 10 bytes each, the least recently used first */
 function setUp(...names: readonly string[]) {
   const applied = TestReplica.founded();
@@ -18,7 +20,7 @@ function setUp(...names: readonly string[]) {
     state: applied.state,
     propose: async (by: Principal, commands: readonly Command[]) => applied.propose(by, commands),
   };
-  const release = new NameRelease({ replica, deletionOfImage: () => null, logger: pino({ level: 'silent' }) });
+  const release = new NameRelease({ replica, deletionOfImage: () => null, measure, logger: pino({ level: 'silent' }) });
   const left = (): string => Array.from(applied.state.names.values(), ({ name }) => name).join(' ');
   return { applied, release, left };
 }
@@ -52,14 +54,17 @@ it('deletes the older half of the names of a team', async () => {
   expect(left()).toBe('1 4');
 });
 
-it('keeps room for names, at the cost of the project with most that can give way', async () => {
-  const { applied, release, left } = setUp('cache b 1', 'pipeline a 2', 'pipeline a 3', 'pipeline a 4', 'file a 5');
-  const { contentNames } = applied.state.holdings;
+it('keeps room for names at the cost of the project with most, but leaves some beside many lasting ones', async () => {
+  const { applied, release } = setUp();
+  const parts = Array.from({ length: 1000 }, (_, at) => `d:${at}`);
+  for (let at = 0; at < 70; at += 1) applied.local(changeNames(['cache', at < 10 ? 'b' : 'a', `${at}`], { parts }));
+  const cachesOf = (project: string): number => applied.state.names.in('cache', project).size;
   await release.keepRoom();
-  expect(left()).toBe('1 2 3 4 5');
-  contentNames.add('images', limitOf(applied.state, 'contentNames') * 0.9);
+  expect(cachesOf('a')).toBe(60);
+  applied.state.holdings.allContentParts.add('images', limitOf(applied.state, 'allContentParts') * 0.9);
   await release.keepRoom();
-  expect(left()).toBe('5');
+  expect(cachesOf('a')).toBe(40);
+  expect(cachesOf('b')).toBe(10);
 });
 
 it('keeps room below the limit of a project, for the outputs of its next jobs', async () => {

@@ -1,6 +1,6 @@
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
-import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import { BLOB_LIMITS, type BlobLimits } from '../../../../node/blobs/bytes/limits.ts';
 import { NeededBlobs } from '../../../../node/blobs/needed/needed-blobs.ts';
 import { NameRelease } from '../../../../node/server/blobs/name-release.ts';
 import { NeedFeed } from '../../../../node/server/blobs/need-feed.ts';
@@ -32,7 +32,7 @@ const TEAM_TOKEN = { ...createToken('t', []), grants: [{ projects: ['other'], sc
 const logger = pino({ level: 'silent' });
 
 /** A node with 20 MB of blob space, on which `team` may store `quota` bytes. */
-async function setUp(quota: number | null) {
+async function setUp(quota: number | null, limits: Partial<BlobLimits> = {}) {
   const applied = TestReplica.founded();
   applied.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
   if (quota !== null) applied.local(setProject('team', { limits: { storageBytes: quota } }));
@@ -44,7 +44,7 @@ async function setUp(quota: number | null) {
   };
   const needed = new NeededBlobs(
     { read, stat: async () => null, space: () => 20 * MB, logger, clock: () => 0 },
-    BLOB_LIMITS,
+    { ...BLOB_LIMITS, ...limits },
   );
   const replica = {
     state: applied.state,
@@ -58,7 +58,8 @@ async function setUp(quota: number | null) {
   };
   const blobs = { need: async (change: Parameters<NeededBlobs['change']>[0]) => needed.change(change) };
   const feed = new NeedFeed({ replica, findJob: async () => null, jobsOfGroup: async () => [], blobs, logger });
-  const names = new NameRelease({ replica, deletionOfImage: () => null, logger });
+  const measure = (project: string) => needed.measure(project, 'exact');
+  const names = new NameRelease({ replica, deletionOfImage: () => null, measure, logger });
   const admission = new StorageAdmission({ replica, feed, names, blobs: needed });
   /** Each file is a letter and its size in MB, such as `a2`. */
   const tree = (...names: readonly string[]): string => {
@@ -153,6 +154,16 @@ describe('the inputs of a project', () => {
     expect(names()).toEqual(['a', 'b', 'c']);
     expect(await codes(job(1, tree('d2')))).toEqual([true]);
     expect(names()).toEqual(['b', 'c']);
+  });
+
+  it('displace caches by their number of files only if the caches have most of them', async () => {
+    const { applied, tree, job, named, codes } = await setUp(100 * MB, { projectFiles: 8 });
+    await codes(named('cache', 'a', 'a0'));
+    expect(await codes(job(1, tree('b0', 'c0', 'd0', 'e0', 'f0', 'g0', 'h0', 'i0')))).toEqual(['storageFull']);
+    expect(applied.state.names.size).toBe(1);
+    await codes(named('cache', 'b', 'b0'), named('cache', 'c', 'c0'));
+    expect(await codes(job(1, tree('d0', 'e0')))).toEqual([true]);
+    expect(applied.state.names.size).toBe(1);
   });
 
   it('are not revealed to a token of another project', async () => {

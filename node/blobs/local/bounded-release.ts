@@ -1,0 +1,34 @@
+import type { Logger } from 'pino';
+import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { ReleaseNames } from './eviction.ts';
+
+export interface BoundedReleaseDependencies {
+  readonly release: ReleaseNames;
+  readonly logger: Pick<Logger, 'info'>;
+  /** A monotonic clock in milliseconds. */
+  readonly clock: () => number;
+}
+
+/**
+ * Limits the time for which an eviction, and with it every put, waits for consensus. A failure counts as no deletion, and so
+ * do the calls that follow it at once: without a leader, each project and kind would wait in turn.
+ */
+export function boundedRelease(
+  { release, logger, clock }: BoundedReleaseDependencies,
+  { releaseMs, evictionPauseMs }: Pick<BlobLimits, 'releaseMs' | 'evictionPauseMs'>,
+): ReleaseNames {
+  let pausedUntil = Number.NEGATIVE_INFINITY;
+  return async (project, kind, part) => {
+    if (clock() < pausedUntil) return false;
+    try {
+      const isReleased = await withTimeout(release(project, kind, part), releaseMs);
+      if (isReleased !== TIMED_OUT) return isReleased;
+      logger.info({ project, kind }, 'names were not deleted in time to make room');
+    } catch (err) {
+      logger.info({ err, project, kind }, 'names could not be deleted to make room');
+    }
+    pausedUntil = clock() + evictionPauseMs;
+    return false;
+  };
+}
