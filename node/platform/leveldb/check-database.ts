@@ -14,7 +14,7 @@ import { damagedBlocks } from './table-file.ts';
  */
 
 /**
- * The suffix of a hard link to a table. It keeps the table after a compaction has removed it, until it is verified: if
+ * The suffix of a hard link to a table. The link keeps a table that a compaction has removed until it is verified: if
  * the table is intact then, the compaction has read intact data.
  */
 export const HELD = '.held';
@@ -35,13 +35,13 @@ export interface OpeningScope {
 }
 
 export const ALL_TABLES: OpeningScope = { ranges: [], bytes: Infinity };
-/** So much adds about a fifth of a second to a start. */
+/** Verifying this many bytes adds about a fifth of a second to a start. */
 export const OPENING_BYTES = 32 * 1024 * 1024;
 
 /** Verifies a closed database, if the folder has one. @throws Fault `corrupt`; a system error */
 export async function checkBeforeOpening(folder: string, scope: OpeningScope): Promise<void> {
   const manifest = await readManifest(folder);
-  if (manifest === null) return;
+  if (manifest === null) return await expectNoTables(folder);
   await expectFiles(folder, manifest);
   await verifyCompacted(folder);
   const isSuspect = existsSync(join(folder, SUSPECT));
@@ -94,6 +94,12 @@ async function verifyStep(folder: string, tables: readonly Table[], step: PassSt
     verifiedBytes += table.bytes;
   }
   return { next: null, verifiedBytes };
+}
+
+/** Without `CURRENT`, LevelDB would delete the tables, and open the rest of its write-ahead log as a whole database. */
+async function expectNoTables(folder: string): Promise<void> {
+  const names = existsSync(folder) ? await readdir(folder) : [];
+  if (names.some((name) => name.endsWith('.ldb'))) throw new Fault('corrupt', `${join(folder, 'CURRENT')} is missing`);
 }
 
 async function expectFiles(folder: string, { path, tables, log }: Manifest): Promise<void> {

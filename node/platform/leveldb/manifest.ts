@@ -34,7 +34,11 @@ export async function readManifest(folder: string): Promise<Manifest | null> {
   if (current === null) return null;
   const name = CURRENT.exec(current.toString('latin1'))?.[1];
   const bytes = name === undefined ? null : await readIfPresent(join(folder, name));
-  if (name === undefined || bytes === null) throw new Fault('corrupt', `${pointer} does not name an existing manifest`);
+  if (name === undefined || bytes === null) {
+    // Each opening replaces the manifest, and a database is opened again after a failed write.
+    if ((await readIfPresent(pointer))?.equals(current) !== true) return await readManifest(folder);
+    throw new Fault('corrupt', `${pointer} does not name an existing manifest`);
+  }
   const path = join(folder, name);
   const { records, rest } = readLogFile(bytes);
   if (rest === 'damaged') throw new Fault('corrupt', `${path} has a wrong checksum`);
@@ -52,7 +56,7 @@ interface Version {
 function applyEdit(version: Version, edit: Cursor): void {
   while (!edit.isAtEnd) {
     const tag = edit.varint();
-    // This is the length of the comparator's name, the level of a table or pointer, or the whole field.
+    // The value is the length of the comparator's name, the level of a table or pointer, or the whole field.
     const value = edit.varint();
     if (tag === TAGS.comparator) edit.bytes(value);
     if (tag === TAGS.logNumber) version.log = value === 0 ? null : fileName(value, 'log');

@@ -1,4 +1,5 @@
-import { readdir, readFile, stat, truncate, writeFile } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { open as openFile, readdir, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type Database, openDatabase } from '../../../../node/platform/fs/database.ts';
@@ -80,6 +81,18 @@ describe('before a database is opened', () => {
     await expect(checkBeforeOpening(folder, NO_TABLES)).rejects.toMatchObject(CORRUPT);
   });
 
+  test('tables without the file CURRENT are refused, because LevelDB would delete them', async () => {
+    const folder = await closedWith('a');
+    await rm(join(folder, 'CURRENT'));
+    await expect(checkBeforeOpening(folder, NO_TABLES)).rejects.toMatchObject(CORRUPT);
+  });
+
+  test('a CURRENT that names a missing manifest is refused', async () => {
+    const folder = await closedWith('a');
+    await writeFile(join(folder, 'CURRENT'), 'MANIFEST-000099\n');
+    await expect(checkBeforeOpening(folder, NO_TABLES)).rejects.toMatchObject(CORRUPT);
+  });
+
   test('damage is found that was not verified at the last opening, and was then compacted', async () => {
     const folder = await closedWith('a');
     await flipInTable(folder, 'value of a');
@@ -139,6 +152,24 @@ describe('a watch', () => {
     await watch.step();
     const tables = (await filesOf(folder, '.ldb')).filter((name) => name.endsWith('.ldb'));
     expect(await filesOf(folder, '.held')).toEqual(tables.map((name) => `${name}.held`));
+    expect(faults).toEqual([]);
+  });
+
+  test('finds no damage in a database that is opened again while its manifest is read', async () => {
+    const { folder, database, watch, faults } = await watched(['a']);
+    const pointer = join(folder, 'CURRENT');
+    const earlier = await readFile(pointer);
+    await database.close();
+    await database.open();
+    // A named pipe gives the first reader the earlier content, and is replaced before that read ends.
+    await rename(pointer, `${pointer}.next`);
+    execFileSync('mkfifo', [pointer]);
+    const step = watch.step();
+    const pipe = await openFile(pointer, 'w');
+    await rename(`${pointer}.next`, pointer);
+    await pipe.write(earlier);
+    await pipe.close();
+    await step;
     expect(faults).toEqual([]);
   });
 
