@@ -19,6 +19,9 @@ export function parsePlaces(header: unknown): readonly string[] {
   return places.length <= PLACES_MAX && places.every((place) => PLACE.test(place)) ? places : [];
 }
 
+/** The first place is never dropped, because a worker that lacks its accepted place is refused as a copy. */
 export function withPlace(earlier: readonly string[], current: string): readonly string[] {
-  return earlier.at(-1) === current ? earlier : [...earlier, current].slice(-PLACES_MAX);
+  if (earlier.at(-1) === current) return earlier;
+  const places = [...earlier, current];
+  return places.length > PLACES_MAX ? places.toSpliced(1, places.length - PLACES_MAX) : places;
 }

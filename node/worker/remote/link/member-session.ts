@@ -136,7 +136,9 @@ export class MemberSession {
         if (!signal.aborted) logger.info({ url, reason: message }, 'the connection has ended');
       } catch (error) {
         if (!(error instanceof Rejection || error instanceof Fault)) throw error;
-        if (!signal.aborted) this.#failed(error);
+        // A member that is catching up may know an earlier place. The next connection gets a verdict that is current.
+        const failure = error.code === 'conflict' ? new Fault('peerUnreachable', error.message) : error;
+        if (!signal.aborted) this.#failed(failure);
       }
     }
   }

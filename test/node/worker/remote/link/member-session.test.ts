@@ -17,10 +17,14 @@ const INCARNATION = 'one' as Incarnation;
 async function fakeMember(member: string, renewal: 'renewed' | 'unreachable' | 'silent' = 'renewed') {
   const handlers = new Handlers<null>();
   const connections: Connection[] = [];
-  /** For the next attempts: the status of a proxy's page, or no answer to `hello`. */
-  const troubles: (number | 'silent')[] = [];
+  /** For the next attempts: the status of a proxy's page, or no answer to `hello`, or its refusal. */
+  const troubles: (number | 'silent' | Rejection)[] = [];
   const welcome = { protocol: 1, member: member as NodeId, leaseMs: 10_000, now: 0 };
-  handlers.onCall(core.hello, () => (troubles.shift() === 'silent' ? new Promise<never>(() => {}) : welcome));
+  handlers.onCall(core.hello, () => {
+    const trouble = troubles.shift();
+    if (trouble instanceof Rejection) throw trouble;
+    return trouble === 'silent' ? new Promise<never>(() => {}) : welcome;
+  });
   handlers.onCall(core.renew, () => (renewal === 'silent' ? new Promise<never>(() => {}) : renewal));
   const server = createServer();
   const verifyClient = (_: unknown, done: (isAccepted: boolean, status?: number) => void) =>
@@ -94,6 +98,17 @@ describe('the session of a worker', () => {
     member.troubles.push('silent');
     session.current?.close(new Rejection('wrongState', 'cut'));
     await expect(session.connection()).resolves.toBeDefined();
+  });
+
+  it('ends when a member refuses it as a copy', async () => {
+    const refusal = JSON.stringify({ code: 'conflict', detail: 'this data folder is a copy' });
+    await expect(sessionTo([await refusing(409, refusal)]).start()).rejects.toMatchObject({ code: 'conflict' });
+  });
+
+  it('connects again if a member that is catching up refuses its greeting for an earlier place', async () => {
+    const member = await fakeMember('a');
+    member.troubles.push(new Rejection('conflict', 'a copy has replaced this worker'));
+    expect(await sessionTo([member]).start()).toMatchObject({ member: 'a' });
   });
 
   it('ends when another process keeps replacing it', async () => {
