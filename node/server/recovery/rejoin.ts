@@ -10,6 +10,7 @@ import { storageError } from '../../platform/fs/storage-error.ts';
 import { createNodeKey, decodeNodeKey, encodeNodeKey, nodeIdOf, signAs } from '../../platform/libp2p/identity.ts';
 import { decodeJoinToken, type JoinToken } from '../p2p/join-token.ts';
 import { type DataFolder, openNodeFolder } from '../storage/data-folder.ts';
+import { withRepair } from '../storage/repair-advice.ts';
 import { COPIED_FILE } from './copied-folder.ts';
 import { type Succession, successionText } from './succession.ts';
 
@@ -166,9 +167,7 @@ export async function readRejoining(folder: Pick<DataFolder, 'readSecret'>): Pro
   try {
     return rejoiningSchema.parse(JSON.parse(text));
   } catch (error) {
-    throw new Fault('corrupt', 'rejoin.json cannot be read: move the data folder away and join as a new node', {
-      cause: error,
-    });
+    throw withRepair(new Fault('corrupt', 'rejoin.json cannot be read', { cause: error }), 'replace');
   }
 }
 

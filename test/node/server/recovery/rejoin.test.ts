@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { createNodeKey, loadNodeKey, nodeIdOf, signAs } from '../../../../node/platform/libp2p/identity.ts';
 import { encodeJoinToken } from '../../../../node/server/p2p/join-token.ts';
-import { pendingRejoin, prepareRejoin } from '../../../../node/server/recovery/rejoin.ts';
+import { pendingRejoin, prepareRejoin, readRejoining } from '../../../../node/server/recovery/rejoin.ts';
 import { checkSuccession, successionText } from '../../../../node/server/recovery/succession.ts';
 import { openDataFolder } from '../../../../node/server/storage/data-folder.ts';
+import { withRepair } from '../../../../node/server/storage/repair-advice.ts';
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { tempFolder } from '../storage/temp-folder.ts';
 
@@ -92,6 +93,12 @@ describe('a rejoin', () => {
       expect((await readdir(aside)).toSorted()).toEqual(['introduction.json', 'log', 'node.key', 'state']);
       expect(await readdir(crashed)).not.toContain('log');
     }
+  });
+
+  test('whose file is damaged is not repaired by another rejoin', async () => {
+    const error = await readRejoining({ readSecret: async () => '{' }).catch(withRepair);
+    expect(error).toMatchObject({ message: expect.stringContaining('Move the data folder away') });
+    expect(error).toMatchObject({ message: expect.not.stringContaining('quorate rejoin') });
   });
 
   test('keeps the old key if the old files cannot be moved', async () => {
