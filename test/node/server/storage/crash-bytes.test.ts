@@ -16,7 +16,7 @@ const SLOW_MS = 300_000;
 const DAMAGED_RECORDS = 2;
 const WAL_BLOCK_BYTES = 32 * 1024;
 /** What a record of the filler takes beside its text, and some of the block that is left for the next record. */
-const FILLER_OVERHEAD = 150;
+const FILLER_OVERHEAD = 180;
 
 type Damage = (bytes: Buffer, at: number) => Buffer;
 const cut: Damage = (bytes, at) => bytes.subarray(0, at);
