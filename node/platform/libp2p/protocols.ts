@@ -15,7 +15,7 @@ export interface ClusterProtocols {
   readonly bulk: string;
   readonly bulkRequests: string;
   readonly join: string;
-  /** Tells members from their copies. Members before version 0.5 do not support it. */
+  /** Distinguishes members from their copies. Members before version 0.5 do not support it. */
   readonly position: string;
   readonly kad: string;
   readonly capacityTopic: string;

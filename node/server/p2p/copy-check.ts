@@ -19,7 +19,7 @@ import {
 const POSITION = answerCodec(logPositionSchema);
 const VERDICT = answerCodec(z.object({ copy: copyKindSchema.nullable() }));
 
-/** What the network needs to tell members from their copies. */
+/** What the network needs to distinguish members from their copies. */
 export interface Witness {
   /** The position of this node. */
   position(): LogPosition;
@@ -36,7 +36,7 @@ export interface CopyCheckDependencies {
   readonly witness: Witness;
   readonly protocol: string;
   readonly logger: Logger;
-  /** Called when this node is refused. It must not talk to any member afterwards. */
+  /** Called when this node is refused, after which the node must not contact any member. */
   readonly onRefused: () => void;
 }
 

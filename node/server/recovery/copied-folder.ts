@@ -40,7 +40,7 @@ function folderIsCopy(path: string, refusal: CopyRefusal | null): Rejection {
 }
 
 function describeCopy(refusal: CopyRefusal | null): string {
-  if (refusal === null) return 'is a copy of that of a member';
+  if (refusal === null) return "is a copy of a member's data folder";
   return refusal.kind === 'twin'
     ? `is a copy: the member ${refusal.witness} was connected to another process with the same id`
     : `is an old copy, or was restored from a disk image: the member ${refusal.witness} has seen a later vote or log of this node`;

@@ -21,7 +21,7 @@ const SEARCH_PAUSE_MS = 250;
 /** How long a worker has to say what an attempt waits for, and a member to pass that on. */
 const ANSWER_MS = { worker: 1_000, member: 1_500 } as const;
 
-/** The same for a sign of life. */
+/** How long a worker has to answer a probe, and a member to pass that on. */
 const PROBE_MS = { worker: 3_000, member: 4_000 } as const;
 
 const WORKER_EXEC = new MemberProtocol([defineStream('workerExec', execRequest.extend({ worker: nodeId }))]);
