@@ -19,6 +19,8 @@ export interface Remedy {
 }
 
 const EXPIRE_IMAGES = { how: 'let unused images expire', command: 'quorate project set NAME --image-ttl DURATION' };
+/** A team can do this without an administrator. */
+const DELETE_IMAGES = { how: 'delete images', command: 'skopeo delete docker://HOST/IMAGE:TAG' };
 const CANCEL_JOBS = { how: 'cancel waiting jobs', command: 'quorate job cancel ID' };
 const DELETE_JOBS = { how: 'delete jobs that have ended', command: 'quorate job delete ID' };
 const MORE_BLOB_SPACE = { how: 'give the members more disk and blob space', command: 'quorate up … --blob-space SIZE' };
@@ -49,7 +51,7 @@ const GUIDE = {
     unit: 'bytes',
     of: 'project',
     effect: 'refuses',
-    remedies: [EXPIRE_IMAGES, CANCEL_JOBS, MORE_BLOB_SPACE],
+    remedies: [EXPIRE_IMAGES, DELETE_IMAGES, CANCEL_JOBS, MORE_BLOB_SPACE],
   },
 
   store: {

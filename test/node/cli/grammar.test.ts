@@ -93,7 +93,9 @@ it.each([
 
 const remedies = new Set(Object.values(LIMIT_GUIDE).flatMap((guide) => guide.remedies.map(({ command }) => command)));
 
-it.each([...remedies])('the remedy %s names a command and flags that exist', async (command) => {
+const ownRemedies = [...remedies].filter((command) => !command.startsWith('skopeo '));
+
+it.each(ownRemedies)('the remedy %s names a command and flags that exist', async (command) => {
   const [path = ''] = /(?<=quorate )[a-z][a-z-]*( [a-z]+)?/.exec(command) ?? [];
   const { stdout } = await quorate(`${path} --help`);
   expect(stdout).toContain(`Usage: quorate ${path} `);
