@@ -6,7 +6,8 @@ import type { TlsConfig } from '../platform/net/tls-config.ts';
 import { connectToParent } from '../platform/threads/thread-calls.ts';
 import { BlobHost, type BlobHostOptions } from './blob-host.ts';
 import type { ReleaseNames } from './local/eviction.ts';
-import type { NeededChange } from './needed/needs.ts';
+import type { Need } from './needed/needs.ts';
+import { type SentChange, StagedNeeds } from './needed/staged-needs.ts';
 
 export interface BlobThreadData extends BlobHostOptions {
   readonly logLevel: string;
@@ -17,8 +18,10 @@ export interface BlobThreadCalls {
   readonly host: BlobHost;
   /** Resolves once the store is open. @throws as `BlobHost.open` */
   ready(): Promise<void>;
+  /** As `StagedNeeds.add`. */
+  stageNeeds(from: number, needs: readonly Need[]): void;
   /** As `BlobHost.need`, for several changes. */
-  needAll(changes: readonly NeededChange[]): void;
+  needAll(changes: readonly SentChange[]): void;
   /** As `BlobHost.missing`, with a list for each field. @returns the positions of the missing blobs */
   missingAt(functions: DigestFunction[], hashes: string[], sizes: (number | null)[]): Promise<readonly number[]>;
   /** @param core the port on which the main thread answers the calls of the gRPC server @throws as `listenError` */
@@ -68,12 +71,14 @@ export function runBlobThread(startGrpc: StartGrpc): void {
   main.serveLazily(async (): Promise<BlobThreadCalls> => {
     const host = await BlobHost.open(data, logger);
     host.releaseNamesWith((project, kind, part) => main.remote.releaseNames(project, kind, part));
+    const staged = new StagedNeeds();
     let grpc: GrpcServer | null = null;
     return {
       host,
       async ready() {},
+      stageNeeds: (from, needs) => staged.add(from, needs),
       needAll(changes) {
-        for (const change of changes) host.need(change);
+        for (const change of changes) host.need(staged.resolve(change));
       },
       async missingAt(functions, hashes, sizes) {
         const names = functions.map((by, at): WantedBlob => {

@@ -7,9 +7,9 @@ import type { BlobHost, BlobHostOptions } from '../../blobs/blob-host.ts';
 import type { BlobThreadCalls, BlobThreadData, MainThreadCalls } from '../../blobs/blob-thread.ts';
 import type { ReleaseNames } from '../../blobs/local/eviction.ts';
 import type { LogArchives } from '../../blobs/log-archives.ts';
-import type { NeededChange } from '../../blobs/needed/needs.ts';
 import { forwardCalls } from '../../platform/threads/thread-calls.ts';
 import { Thread } from '../../platform/threads/thread.ts';
+import { NeedSender } from './need-sender.ts';
 
 /** The methods of `BlobHost` that the main thread can call. */
 export interface BlobClient
@@ -46,8 +46,6 @@ export interface BlobClientDependencies {
   readonly onJobWrite?: (write: Promise<unknown>) => void;
 }
 
-/** A report that content is no longer needed waits at most this long for another message, instead of waking the thread. */
-const DROPPED_NEEDS_MS = 100;
 const JOB_WRITES: ReadonlySet<string> = new Set<keyof BlobClient>(['keep', 'storeLogs', 'putForWorker', 'checkTree']);
 const LOG_LEVELS: Readonly<Record<number, Level>> = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error' };
 
@@ -56,43 +54,40 @@ export async function startBlobClient(
   dependencies: BlobClientDependencies,
   options: BlobHostOptions,
 ): Promise<BlobClient> {
-  const unsentNeeds: NeededChange[] = [];
-  let needsTimer: NodeJS.Timeout | undefined;
-  // The eviction that has asked must learn what is no longer needed before it gets the answer.
-  const releaseNames: ReleaseNames = (...names) => dependencies.releaseNames(...names).finally(sendNeeds);
-  const thread = await startThread({ ...dependencies, releaseNames }, options);
+  const needs = new NeedSender({
+    stageNeeds: (from, part) => thread.notify('stageNeeds', from, part),
+    needAll: (changes) => thread.notify('needAll', changes),
+  });
+  const thread: Thread<BlobThreadCalls> = await startThread({ ...dependencies, releaseNames }, options);
 
-  function sendNeeds(): void {
-    clearTimeout(needsTimer);
-    needsTimer = undefined;
-    if (unsentNeeds.length > 0) thread.notify('needAll', unsentNeeds.splice(0));
+  /** The eviction that has asked must learn what is no longer needed before it gets the answer. */
+  async function releaseNames(...names: Parameters<ReleaseNames>): ReturnType<ReleaseNames> {
+    try {
+      return await dependencies.releaseNames(...names);
+    } finally {
+      await needs.flush();
+    }
   }
 
   function callHost(method: string, args: readonly unknown[]): Promise<unknown> {
-    sendNeeds();
-    const answer = thread.call(`host.${method}`, args);
+    const answer = needs.after(() => thread.call(`host.${method}`, args));
     if (JOB_WRITES.has(method)) dependencies.onJobWrite?.(answer);
     return answer;
   }
 
   return forwardCalls<BlobClient>(callHost, {
-    need(change) {
-      unsentNeeds.push(change);
-      if (change.kind !== 'some' || change.added.length > 0) sendNeeds();
-      else needsTimer ??= setTimeout(sendNeeds, DROPPED_NEEDS_MS).unref();
-    },
+    need: (change) => needs.add(change),
     async missing(names) {
-      sendNeeds();
       // Lists of strings and numbers cross to the other thread many times faster than objects.
       const functions = names.map((name) => name.function);
       const hashes = names.map(({ hash }) => hash);
       const sizes = names.map(({ size }) => size ?? null);
-      const positions = new Set(await thread.remote.missingAt(functions, hashes, sizes));
+      const positions = new Set(await needs.after(() => thread.remote.missingAt(functions, hashes, sizes)));
       return names.filter((_, at) => positions.has(at));
     },
     serveGrpc: (grpc, core) => thread.remote.serveGrpc(grpc, core),
     async close() {
-      sendNeeds();
+      await needs.flush();
       if (!thread.isClosed) await thread.remote.close();
       // An unfinished stream must not delay the end of the thread.
       await thread.stop();

@@ -5,6 +5,7 @@ import { pino } from 'pino';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { BulkSettings } from '../../../../node/blobs/network/start-network.ts';
 import { type BlobClient, startBlobClient } from '../../../../node/server/blobs/blob-client.ts';
+import { NEEDS_PER_MESSAGE } from '../../../../node/server/blobs/need-sender.ts';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { createNodeKey, encodeNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';
 import { Fault } from '../../../../src/base/errors.ts';
@@ -171,6 +172,17 @@ test('that content is no longer needed is reported with the next message, or aft
   await found;
   await expect.poll(() => posted.mock.calls.length).toBeGreaterThan(0);
   expect(sent()).toEqual([{ kind: 'notify', method: 'needAll', args: [[drop]] }]);
+});
+
+test('a call that follows a large set of needs sees the whole set', async () => {
+  const blobs = await start(await tempFolder());
+  const bytes = sample(1, 100);
+  const name = nameOf(bytes);
+  await blobs.put(name, chunksOf(bytes));
+  const need = { project: 'team', use: 'inputs', content: 'blob', digest: `sha256:${name.hash}` } as const;
+  const others = Array.from({ length: NEEDS_PER_MESSAGE }, (_, n) => ({ ...need, project: `other/${n}` }));
+  blobs.need({ kind: 'all', needed: [...others, need] });
+  expect(await blobs.measure('team', 'exact')).toMatchObject({ bytes: bytes.length });
 });
 
 test('requests after the stop are refused', async () => {
