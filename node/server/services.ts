@@ -298,7 +298,7 @@ function createCore(context: Context, components: Components): Core {
   const attemptWait: MemberInquiry['attemptWait'] = (runner, attempt) =>
     isWorkerId(runner) ? workerAttempts.waitOf(runner, attempt) : inquiry.attemptWait(runner, attempt);
   return {
-    state: new StateService({ replica, capacity }),
+    state: new StateService({ replica, capacity, room }),
     submitter: new Submitter({ replica, jobs, room, loadOf, tracer }),
     jobs: new JobService({ replica, jobs, watch, inquiry: { attemptWait } }),
     groups: new GroupService({ replica, watch }),

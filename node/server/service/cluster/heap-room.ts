@@ -68,9 +68,25 @@ export class HeapRoom {
   expectRoom(specs?: readonly Pick<JobSpec, 'project'>[]): void {
     for (const { node, share } of this.#heaps()) {
       if (share < FULL || (share < FULL_FOR_ALL && specs !== undefined && this.#areFew(specs))) continue;
-      const percent = Math.round(share * 100);
-      const full = `the node ${node} uses ${percent} % of its memory limit: it accepts jobs again when others have ended`;
+      const full = `${describeUse({ node, share })}: it accepts jobs again when others have ended`;
       throw new Fault('overloaded', withRemedies(full, 'heap'));
+    }
+  }
+
+  /**
+   * The limits on history are larger than a small heap. While unfinished jobs are the larger part, nothing is refused here,
+   * because those jobs must store their results to end.
+   * @param records how many groups, test runs, builds and names the state has
+   * @throws Fault `overloaded`
+   */
+  expectRoomForHistory(records: number): void {
+    if (records <= this.#liveJobs().total) return;
+    for (const { node, share } of this.#heaps()) {
+      if (share < FULL_FOR_ALL) continue;
+      throw new Fault(
+        'overloaded',
+        `${describeUse({ node, share })}: it stores no further groups, pipelines, test runs, builds or names; delete names or images, or give the members more memory`,
+      );
     }
   }
 
@@ -79,4 +95,8 @@ export class HeapRoom {
     const wanted = specs.map(({ project = DEFAULT_NAME }): Holding => [project, 1]);
     return jobs.hasRoom(Math.ceil(jobs.total * CROWDED), wanted);
   }
+}
+
+function describeUse({ node, share }: HeapUse): string {
+  return `the node ${node} uses ${Math.round(share * 100)} % of its memory limit`;
 }

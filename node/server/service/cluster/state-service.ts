@@ -2,13 +2,16 @@ import type { Identity } from '../../../../src/access/auth.ts';
 import type { StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import type { ClusterState } from '../../../../src/state/tables/state.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { type StateAccess, type StateView, throwIfRefused } from '../../replica/state-access.ts';
 import type { CapacityView } from './capacity.ts';
+import type { HeapRoom } from './heap-room.ts';
 
 export interface StateServiceDependencies {
   readonly replica: Pick<Replica, 'state' | 'applier' | 'propose' | 'barrier'>;
   readonly capacity: Pick<CapacityView, 'loadOf'>;
+  readonly room: Pick<HeapRoom, 'expectRoomForHistory'>;
 }
 
 export class StateService implements StateAccess {
@@ -24,7 +27,9 @@ export class StateService implements StateAccess {
   }
 
   async propose<Value>({ principal }: Identity, command: Command, view: StateView<Value>): Promise<Value> {
-    const results = await this.#dependencies.replica.propose(principal, [command]);
+    const { replica, room } = this.#dependencies;
+    if (addsHistory(command)) room.expectRoomForHistory(countHistory(replica.state));
+    const results = await replica.propose(principal, [command]);
     throwIfRefused(results);
     const [result] = results;
     return this.#view(view, result?.ok === true ? result : { ok: true });
@@ -39,4 +44,16 @@ export class StateService implements StateAccess {
       sees: () => true,
     });
   }
+}
+
+/** A build that has begun may report its further events, which add no record. */
+function addsHistory(command: Command): boolean {
+  if (command.kind === 'changeNames') return command.set.length > 0;
+  if (command.kind === 'noteInvocation') return command.after === 0;
+  return command.kind === 'createGroup' || command.kind === 'createPipeline' || command.kind === 'createTestRun';
+}
+
+/** Each pipeline has a group. */
+function countHistory({ groups, testRuns, invocations, names }: ClusterState): number {
+  return groups.size + testRuns.size + invocations.size + names.size;
 }
