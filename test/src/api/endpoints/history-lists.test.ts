@@ -6,6 +6,7 @@ import { listInvocations } from '../../../../src/api/endpoints/invocations.ts';
 import { listNames } from '../../../../src/api/endpoints/names.ts';
 import { listPipelines } from '../../../../src/api/endpoints/pipelines.ts';
 import { listTestRuns } from '../../../../src/api/endpoints/test-runs.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { apply } from '../../../../src/state/apply.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
@@ -21,8 +22,7 @@ const NUMBERS = Array.from({ length: RECORDS }, (_, n) => n + 1);
 /** The project `rare` has only the oldest records. */
 const projectOf = (n: number): string => (n <= 2 ? 'rare' : `team-${n % 3}`);
 
-function recordsOf(n: number): readonly Command[] {
-  const project = projectOf(n);
+function recordsOf(n: number, project = projectOf(n)): readonly Command[] {
   const subject = {
     name: `name-${n}`,
     ref: `ref-${n}`,
@@ -42,7 +42,7 @@ function recordsOf(n: number): readonly Command[] {
 function withHistory(): TestReplica {
   const replica = TestReplica.founded();
   replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
-  replica.local(...NUMBERS.flatMap(recordsOf));
+  replica.local(...NUMBERS.flatMap((n) => recordsOf(n)));
   replica.system(...NUMBERS.slice(1).map((n) => notePipeline(replica, n)));
   return replica;
 }
@@ -149,4 +149,20 @@ it('reads few records to make room in full tables', () => {
   const { pipelines, testRuns, invocations } = replica.state;
   for (const table of [pipelines, testRuns, invocations]) expect(table.size).toBe(RECORDS);
   expect(reads()).toBeLessThan(RECORDS / 2);
+});
+
+it('makes room in a project that is nested too deeply to have a share of its own', () => {
+  const project = `${'deep/'.repeat(LIMITS.projectLevels)}team`;
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
+  for (const limit of ['pipelines', 'recordedTestRuns', 'invocations'] as const) lower(limit, 2);
+  // The oldest records have the highest ids, so only their age can select them.
+  for (const n of [3, 2, 1]) {
+    replica.at += 1;
+    replica.local(...recordsOf(n, project));
+    replica.system(notePipeline(replica, n));
+  }
+  for (const endpoint of [listPipelines, listTestRuns, listInvocations]) {
+    expect(list(replica.state, endpoint, {})).toEqual([2, 1]);
+  }
 });
