@@ -10,7 +10,7 @@ export type ReadReplica = Pick<Replica, 'state'> & { readonly applier: Pick<Appl
 
 /** Jobs with at most this retention are brief, such as the actions of builds and the workers of test runs. */
 const BRIEF_MS = 24 * 60 * 60 * 1000;
-/** The part of the limit that brief jobs keep. Without it, others could have them purged before their results are read. */
+/** The part of the limit that brief jobs keep. Otherwise they could be purged before their results are read. */
 const BRIEF_PART = 1 / 5;
 /** About this many records are read to estimate how many brief jobs each project has. */
 const SAMPLES = 20_000;

@@ -111,7 +111,7 @@ export function usesOf({ schedules, gitlab, pipelines, runners }: ClusterState, 
   };
 }
 
-/** A token may own a month of pipelines, too many to write in one entry. Whoever reopens one of them becomes its owner. */
+/** A token may own a month of pipelines, too many to write in one entry. A caller that reopens one becomes its owner. */
 function needsOwner(state: ClusterState, pipeline: Pipeline): boolean {
   if (!clusterHas(state, 'rotationSkipsEndedPipelines') || !isFinished(pipeline) || pipeline.isEstimate) return true;
   return state.groups.get(pipeline.id)?.state !== 'finished';

@@ -32,7 +32,7 @@ export function startOfId(id: string): string {
   return id.slice(0, 4);
 }
 
-/** Each list of records needs these. */
+/** The indexes that every list of records needs. */
 const LISTED = {
   all: { termOf: () => ALL },
   project: { termOf: ({ project }) => project },
@@ -52,7 +52,7 @@ export const PIPELINE_INDEXES = {
   job: { termOf: ({ job }) => job },
   root: { termOf: ({ lineage }) => lineage?.root ?? null },
   problem: { termOf: ({ problem }) => (problem === null ? null : ALL) },
-  /** Those that do not run, in the order in which they give way. */
+  /** The pipelines that do not run, in the order in which they give way. */
   leaving: { termOf: holderIfStopped, compare: comparePipelines },
   leavingWithSecrets: {
     termOf: (pipeline) => (pipeline.secrets.length === 0 ? null : holderIfStopped(pipeline)),
@@ -69,7 +69,7 @@ export const TEST_RUN_INDEXES = {
   job: { termOf: ({ job }) => job?.id ?? null },
   pipeline: { termOf: ({ pipeline }) => pipeline },
   group: { termOf: ({ group }) => group },
-  /** In the order in which they give way. */
+  /** The runs in the order in which they give way. */
   leaving: { termOf: ({ project }) => holderOf(project), compare: compareTestRuns },
 } satisfies Rules<TestRunRecord>;
 
@@ -81,12 +81,12 @@ export const INVOCATION_INDEXES = {
   idStart: { termOf: ({ id }) => startOfId(id), compare: compareStarts },
   state: { termOf: stateOf, compare: compareStarts },
   job: { termOf: ({ owner }) => jobOfPrincipal(owner), compare: compareStarts },
-  /** In the order in which they give way. */
+  /** The builds in the order in which they give way. */
   leaving: { termOf: ({ project }) => holderOf(project), compare: compareInvocations },
 } satisfies Rules<Invocation>;
 
 export const SECRET_INDEXES = {
-  /** Those that are not part of a pipeline or of another record. */
+  /** The secrets that are not part of a pipeline or of another record. */
   ordinary: { termOf: ({ partOf }) => (partOf === undefined ? ALL : null) },
 } satisfies Rules<Secret>;
 

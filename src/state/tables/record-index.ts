@@ -37,7 +37,7 @@ export class RecordIndex<Value> {
     this.#rule = rule;
   }
 
-  /** In no certain order. */
+  /** Yields the terms in an order that may differ between replicas. */
   terms(): IteratorObject<IndexTerm, undefined> {
     return this.#terms.keys();
   }
