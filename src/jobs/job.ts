@@ -1,7 +1,6 @@
 import type { JobLimits } from '../access/grants.ts';
 import type { Incarnation, JobId, NodeId, TokenId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
-import { parseDuration } from '../base/units.ts';
 import type { JobPlan, Precaution } from './plan.ts';
 import type { JobSpec } from './spec.ts';
 
@@ -257,17 +256,4 @@ export function claimReviewAt({ at, reviewAt = at + CLAIM_MS }: Claim): Timestam
 /** When the retention of a final job ends. From then on it may be purged. */
 export function keptUntil({ finalAt, plan }: FinalJob): Timestamp {
   return finalAt + plan.retentionMs;
-}
-
-/**
- * Until when the blob store is to keep outputs that are stored now. Those of a shared job get a time in the past, which
- * makes them a part of the build cache. With the short retention of actions, they would give way before any artifact.
- */
-export function keepOutputsUntil(
-  { spec, plan, shared }: Pick<Job, 'spec' | 'plan' | 'shared'>,
-  now: Timestamp,
-): Timestamp {
-  if (shared !== undefined) return 0;
-  const wantedMs = spec.outputsRetention === undefined ? Infinity : parseDuration(spec.outputsRetention);
-  return now + Math.min(wantedMs, plan.retentionMs);
 }

@@ -3,13 +3,15 @@ import { crc32 } from 'node:zlib';
 import { z } from 'zod';
 import { decodeManifest, encodeManifest } from '../../node/backups/format/manifest.ts';
 import { decodeIndex, encodeIndex } from '../../node/backups/format/pack-index.ts';
-import { blobKey, readName } from '../../node/blobs/local/index-format.ts';
+import { blobKey, decodeTotals, encodeTotals, readName } from '../../node/blobs/local/index-format.ts';
 import { decodePackTable, encodePackTable } from '../../node/blobs/local/pack-files.ts';
 import { BLOB_HEAD, BULK, COPY_PROGRESS, SHORT } from '../../node/blobs/peers/bulk-messages.ts';
+import { jsonWithChecksum, parseWithChecksum } from '../../node/platform/fs/json-checksum.ts';
 import { decodeError, encodeError } from '../../node/platform/libp2p/error-codec.ts';
 import { BadFrame, FrameDecoder, prefixLength } from '../../node/platform/libp2p/framing.ts';
 import { decodeRpcFrame, encodeRpcFrame } from '../../node/platform/libp2p/rpc-channel.ts';
 import { createFrameDecoder, encodeFrame } from '../../node/runner/protocol/frames.ts';
+import { parsePlaces } from '../../node/worker/protocol/places.ts';
 import { decodeGrowth } from '../../node/server/logs/log-mirror.ts';
 import { DISPATCH } from '../../node/server/p2p/dispatch-messages.ts';
 import { decodeJoinToken, encodeJoinToken, JOIN_TOKEN_PREFIX } from '../../node/server/p2p/join-token.ts';
@@ -305,6 +307,18 @@ describeParsers([
     parse: COPY_PROGRESS.decode,
   },
   { name: 'a key of the blob index', samples: [blobKey(BLOB).subarray(1)], parse: readName },
+  { name: 'the totals of the blob index', samples: [encodeTotals({ blobs: 2, bytes: 300 })], parse: decodeTotals },
+  {
+    name: 'JSON with a checksum',
+    samples: [jsonWithChecksum({ level: 5, names: ['a'] })],
+    parse: (bytes) => parseWithChecksum(bytes.toString()),
+    refusal: SyntaxError,
+  },
+  {
+    name: 'the places of a worker',
+    samples: ['0123456789abcdef,fedcba9876543210'],
+    parse: (bytes) => parsePlaces(bytes.toString()),
+  },
   { name: 'a frame of a request', samples: [encodeRpcFrame('request', 7, Buffer.from('x'))], parse: decodeRpcFrame },
   {
     name: 'frames between members',

@@ -8,7 +8,8 @@ import { errorMessage } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../src/base/ids.ts';
-import { type AttemptEnd, type Job, keepOutputsUntil, type LiveJob, type Outputs } from '../../../src/jobs/job.ts';
+import type { AttemptEnd, Job, LiveJob, Outputs } from '../../../src/jobs/job.ts';
+import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { attemptOf } from '../control/control.ts';
 import {
   COPIES_WAIT_MS,

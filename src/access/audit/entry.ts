@@ -75,6 +75,7 @@ export const AUDIT_KINDS = [
   'schedule',
   'secret',
   'service',
+  'storage',
   'testRun',
   'token',
 ] as const;

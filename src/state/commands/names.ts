@@ -1,5 +1,4 @@
 import {
-  type Checked,
   type ChecksOf,
   isCount,
   isKeyPart,
@@ -57,7 +56,6 @@ const isDeletedName = shape({
   /** The name is deleted only if it still has this digest, because someone may have set it again. */
   digest: optional(isDigest),
 });
-export type DeletedName = Checked<typeof isDeletedName>;
 
 /** Sets and deletes names for content, all or none. A name that is set replaces one that exists. */
 export const changeNames = defineLogCommand({

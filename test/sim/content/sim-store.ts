@@ -37,7 +37,7 @@ type Changing = 'put' | 'putMany' | 'pin' | 'remove' | 'reclaim';
 export class SimStore implements Pick<LocalStore, Reading | Changing> {
   readonly index: Pick<
     BlobIndex,
-    'storeId' | 'blobs' | 'bytes' | 'rows' | 'listAfter' | 'leastUsed' | 'accountOf' | 'note' | 'setNote'
+    'storeId' | 'blobs' | 'bytes' | 'row' | 'rows' | 'listAfter' | 'leastUsed' | 'accountOf' | 'note' | 'setNote'
   >;
   readonly space: { readonly isFull: boolean; readonly isNearlyFull: boolean };
   readonly #parts: SimStoreDependencies;
@@ -67,6 +67,7 @@ export class SimStore implements Pick<LocalStore, Reading | Changing> {
       get bytes() {
         return disk.blobs.values().reduce((sum, { size }) => sum + size, 0);
       },
+      row: async ({ hash }) => disk.blobs.get(hash) ?? null,
       rows: (names) => this.#io(() => names.map(({ hash }) => disk.blobs.get(hash) ?? null)),
       listAfter: (after, limit) => this.#list(limit, (blob) => blob.name.hash > (after?.hash ?? '')),
       leastUsed: (query) => this.#io(() => pageOfUses(disk.blobs.values(), query)),

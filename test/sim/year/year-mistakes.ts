@@ -2,7 +2,7 @@ import { type Mistake, mistake } from '../mistakes.ts';
 
 const KINDS = 'src/space/kinds.ts';
 const KIND_OF_IMAGE = 'if (space === IMAGE_SPACE && replaced !== true) return null;';
-const JOB = 'src/jobs/job.ts';
+const OUTPUTS = 'src/jobs/outputs-retention.ts';
 
 /** How version 0.4 failed with age. `scripts/sim --year --mutants` shows that the simulated year finds each. */
 export const YEAR_MISTAKES: readonly Mistake[] = [
@@ -34,7 +34,7 @@ export const YEAR_MISTAKES: readonly Mistake[] = [
     "else if (!isKept && kind !== 'buildCache') age = 'expired';",
     "else if (!isKept) age = 'expired';",
   ),
-  mistake('expire_in is ignored', JOB, 'Math.min(wantedMs, plan.retentionMs)', 'plan.retentionMs'),
-  mistake('the outputs of actions are not in the build cache', JOB, 'if (shared !== undefined) return 0;', ''),
+  mistake('expire_in is ignored', OUTPUTS, 'Math.min(wantedMs, plan.retentionMs)', 'plan.retentionMs'),
+  mistake('the outputs of actions are not in the build cache', OUTPUTS, 'if (shared !== undefined) return 0;', ''),
   mistake('a warning comes only at the limit', 'src/state/admission/limit-uses.ts', 'refuses: 0.8,', 'refuses: 1,'),
 ];

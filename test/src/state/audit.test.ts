@@ -66,6 +66,7 @@ describe('the audit log', () => {
         "leaveRunner",
         "lendPermit",
         "loseRunner",
+        "moveWorker",
         "noteAccess",
         "noteGitlabLog",
         "noteGitlabProblem",

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { keepOutputsUntil } from '../../../src/jobs/job.ts';
+import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { planOf } from '../../../src/jobs/plan.ts';
 
 it.each([

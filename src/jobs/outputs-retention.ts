@@ -1,0 +1,16 @@
+import type { Timestamp } from '../base/time.ts';
+import { parseDuration } from '../base/units.ts';
+import type { Job } from './job.ts';
+
+/**
+ * Until when the blob store is to keep outputs that are stored now. Those of a shared job get a time in the past, which
+ * makes them a part of the build cache. With the short retention of actions, they would give way before any artifact.
+ */
+export function keepOutputsUntil(
+  { spec, plan, shared }: Pick<Job, 'spec' | 'plan' | 'shared'>,
+  now: Timestamp,
+): Timestamp {
+  if (shared !== undefined) return 0;
+  const wantedMs = spec.outputsRetention === undefined ? Infinity : parseDuration(spec.outputsRetention);
+  return now + Math.min(wantedMs, plan.retentionMs);
+}
