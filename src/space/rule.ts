@@ -4,8 +4,11 @@ import { Shares } from '../base/shares.ts';
 import { isInProject } from '../projects/project-settings.ts';
 import type { SpaceKind } from './kinds.ts';
 
-/** `recent`: stored or used in the last minutes, so a job that is about to be submitted or to end may need it. */
-export type Age = 'expired' | 'usual' | 'recent';
+/**
+ * - `recent`: stored or used in the last minutes, so a job that is about to be submitted may need it.
+ * - `arriving`: stored or used just now, so its copies may be unfinished, or the end of its job not committed.
+ */
+export type Age = 'expired' | 'usual' | 'recent' | 'arriving';
 
 /** What a project has of one kind and age. When a holding loses bytes, its oldest content goes. */
 export interface Holding {
@@ -44,13 +47,18 @@ export function chooseLosses<Held extends Holding>(
   const ofAge = (age: Age): readonly Held[] => holdings.filter((holding) => holding.age === age && holding.bytes > 0);
   const usual = ofAge('usual');
   const recent = ofAge('recent');
-  const flood = sumOf(recent) - Math.floor(capacityBytes * RECENT_PART);
+  const arriving = ofAge('arriving');
+  const protectedBytes = Math.floor(capacityBytes * RECENT_PART);
+  const endFlood = (newer: readonly Held[], allowed: number, older: readonly Held[]): readonly Loss<Held>[] =>
+    divideLoss(newer, Math.min(bytes, sumOf(newer) - allowed)).map((loss) => passToOlder(loss, older));
   const steps = [
     () => divideLoss(ofAge('expired'), bytes),
     () => lossesOverQuota(usual, quotas, bytes),
-    () => divideLoss(recent, Math.min(bytes, flood)).map((loss) => passToOlder(loss, usual)),
+    () => endFlood(arriving, protectedBytes, [...usual, ...recent]),
+    () => endFlood(recent, protectedBytes - sumOf(arriving), usual),
     () => divideLoss(usual, bytes),
     () => divideLoss(recent, least),
+    () => divideLoss(arriving, least),
   ];
   for (const step of steps) {
     const losses = step();

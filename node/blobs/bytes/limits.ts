@@ -48,8 +48,8 @@ export const BLOB_LIMITS = {
   releaseMs: 10_000,
   /** Blobs that were stored or used within this time give way last. */
   recentMs: 10 * 60_000,
-  /** The end of a job is usually committed within this time after its first output was stored. */
-  jobEndMs: 60_000,
+  /** Of these, the blobs of this time go last. A put usually has its copies by then, and a job its committed end. */
+  arrivingMs: 60_000,
   /** For at least this many of the newest outputs and logs, the time at which they were stored is remembered. */
   recentBlobs: 100_000,
   /** A store with at most this many blobs is counted for each eviction. */

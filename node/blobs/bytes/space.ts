@@ -168,10 +168,11 @@ export class Space {
   async #makeRoom(bytes: number): Promise<void> {
     const { evict } = this.#dependencies;
     const { capacityBytes, limits } = this.#options;
-    const missing = this.#missing(bytes);
-    if (missing <= 0) return;
     const step = Math.min(Math.floor(capacityBytes * limits.evictedPart), limits.evictedBytes);
-    if (bytes <= capacityBytes) await evict({ bytes: Math.max(missing, step), least: missing });
+    // One eviction may not be enough: a blob that is written meanwhile counts twice until its reservation is released.
+    for (let missing = this.#missing(bytes); missing > 0 && bytes <= capacityBytes; missing = this.#missing(bytes)) {
+      if ((await evict({ bytes: Math.max(missing, step), least: missing })) === 0) break;
+    }
     if (this.#missing(bytes) <= 0) return;
     throw new Fault(
       'diskFull',

@@ -24,8 +24,6 @@ export interface EvictionDependencies extends SurveyDependencies {
   readonly releaseNames: ReleaseNames;
 }
 
-type Search = Pick<SurveyedHolding, 'from'>;
-
 /** The part of the names that gives way when they have too many files or folders. */
 const CROWDING_PART = 1 / 2;
 
@@ -132,38 +130,25 @@ export class Eviction {
 
   /** Evicts the oldest blobs of a holding. If it has too few that may go, it counts as empty. @returns the bytes freed */
   async #evict({ holding, bytes }: Loss<SurveyedHolding>): Promise<number> {
-    const { recent } = this.#dependencies;
+    const { index, needed } = this.#dependencies;
     const key = keyOf(holding);
-    const belongs = (use: BlobUse): boolean => keyOf(this.#surveyor.classify(use)) === key;
+    const where = (use: BlobUse): boolean => keyOf(this.#surveyor.classify(use)) === key;
     let freed = 0;
-    if (holding.age === 'recent' && holding.kind === 'outputs') {
-      // Outputs are in the order in which they expire, so the first may be of a job whose end is not committed yet.
-      const isSettled = (use: BlobUse): boolean => belongs(use) && !recent.has(use.name, this.#limits.jobEndMs);
-      freed = await this.#evictWhere(isSettled, { from: holding.from }, bytes);
-    }
-    if (freed < bytes) freed += await this.#evictWhere(belongs, holding, bytes - freed);
+    let after: BlobUse | null = null;
+    do {
+      const page = await index.leastUsed({ limit: this.#limits.evictionBatch, after, from: holding.from, where });
+      if (!(await needed.mark())) break;
+      const left = page.blobs.filter(({ name, size }) => !needed.has(name, size));
+      while (left.length > 0 && freed < bytes) {
+        freed += await this.#evictFrom(takeEnough(left, bytes - freed), holding, bytes - freed);
+      }
+      after = page.last;
+    } while (after !== null && freed < bytes);
     holding.bytes = freed < bytes ? 0 : Math.max(0, holding.bytes - freed);
     return freed;
   }
 
-  /** @param search is moved past the evicted blobs @returns the bytes freed */
-  async #evictWhere(where: (use: BlobUse) => boolean, search: Search, bytes: number): Promise<number> {
-    const { index, needed } = this.#dependencies;
-    let freed = 0;
-    let after: BlobUse | null = null;
-    do {
-      const page = await index.leastUsed({ limit: this.#limits.evictionBatch, after, from: search.from, where });
-      if (!(await needed.mark())) break;
-      const left = page.blobs.filter(({ name, size }) => !needed.has(name, size));
-      while (left.length > 0 && freed < bytes) {
-        freed += await this.#evictFrom(takeEnough(left, bytes - freed), search, bytes - freed);
-      }
-      after = page.last;
-    } while (after !== null && freed < bytes);
-    return freed;
-  }
-
-  async #evictFrom(blobs: readonly UsedBlob[], search: Search, bytes: number): Promise<number> {
+  async #evictFrom(blobs: readonly UsedBlob[], holding: SurveyedHolding, bytes: number): Promise<number> {
     const { needed, mayEvict, remove } = this.#dependencies;
     const allowed = await mayEvict(blobs.map(({ name }) => name));
     let freed = 0;
@@ -172,7 +157,7 @@ export class Eviction {
       if (allowed[at] !== true) continue;
       // A job that needs the blob may have arrived in the meantime.
       if (!(await needed.mark()) || needed.has(name, size) || !(await remove(name))) continue;
-      search.from = lastUse;
+      holding.from = lastUse;
       freed += size;
       this.#evicted += 1;
     }
@@ -182,7 +167,7 @@ export class Eviction {
 
 /** The blobs of deleted names must go before recent ones, even if that means waiting for the survey that finds them. */
 function holdingsToOffer({ holdings, hasReleasedNames }: Survey): readonly SurveyedHolding[] {
-  return hasReleasedNames ? holdings.filter(({ age }) => age !== 'recent') : holdings;
+  return hasReleasedNames ? holdings.filter(({ age }) => age === 'expired' || age === 'usual') : holdings;
 }
 
 /** Removes up to twice the required bytes from the list, because some of the blobs may have to stay. */

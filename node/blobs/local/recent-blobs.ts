@@ -7,13 +7,13 @@ import type { BlobLimits } from '../bytes/limits.ts';
  */
 export class RecentBlobs {
   readonly #now: () => number;
-  readonly #limits: Pick<BlobLimits, 'recentMs' | 'recentBlobs'>;
+  readonly #limits: Pick<BlobLimits, 'recentBlobs'>;
   /** The times by hash, in two generations, so that old entries are dropped together. */
   #newer = new Map<string, number>();
   #older = new Map<string, number>();
 
   /** @param now milliseconds since the epoch */
-  constructor(now: () => number, limits: Pick<BlobLimits, 'recentMs' | 'recentBlobs'>) {
+  constructor(now: () => number, limits: Pick<BlobLimits, 'recentBlobs'>) {
     this.#now = now;
     this.#limits = limits;
   }
@@ -26,7 +26,7 @@ export class RecentBlobs {
     this.#newer.set(hash, this.#now());
   }
 
-  has({ hash }: BlobName, withinMs: number = this.#limits.recentMs): boolean {
+  has({ hash }: BlobName, withinMs: number): boolean {
     const at = this.#newer.get(hash) ?? this.#older.get(hash);
     return at !== undefined && this.#now() - at < withinMs;
   }

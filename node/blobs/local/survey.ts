@@ -84,8 +84,10 @@ export class Surveyor {
         ? ({ project: NO_PROJECT, kind: idleMs < 0 ? 'outputs' : 'buildCache' } as const)
         : readAccount(account);
     const isKept = idleMs < 0 && kind !== 'buildCache';
+    const wasUsedWithin = (ms: number): boolean => recent.has(name, ms) || (!isKept && idleMs < ms);
     let age: Age = 'usual';
-    if (recent.has(name) || (!isKept && idleMs < this.#limits.recentMs)) age = 'recent';
+    if (wasUsedWithin(this.#limits.arrivingMs)) age = 'arriving';
+    else if (wasUsedWithin(this.#limits.recentMs)) age = 'recent';
     else if (!isKept && kind !== 'buildCache') age = 'expired';
     return { project, kind, age };
   }

@@ -44,6 +44,12 @@ it('takes recent content last, and only as much as is needed now', () => {
   expect(losses({ 'a buildCache recent': 400 }, 30, { least: 0 })).toEqual({});
 });
 
+it('takes what is just arriving only when no other project has anything else', () => {
+  expect(losses({ 'a outputs arriving': 400, 'b logs recent': 10 }, 30)).toEqual({ 'b logs recent': 10 });
+  expect(losses({ 'a outputs arriving': 400 }, 30)).toEqual({ 'a outputs arriving': 30 });
+  expect(losses({ 'a outputs arriving': 510, 'b logs recent': 10 }, 30)).toEqual({ 'a outputs arriving': 10 });
+});
+
 it('lets a flood of uploads take only half of the store, at the cost of its own project', () => {
   const holdings = { 'a buildCache recent': 480, 'b buildCache recent': 40, 'b outputs': 480 };
   expect(losses(holdings, 30)).toEqual({ 'a buildCache recent': 20 });
@@ -54,7 +60,7 @@ it('always finds a loss while there is one, and never takes more than is held or
   const holding = fc.record({
     project: fc.constantFrom('*', 'a', 'a/b', 'c', 'd/1/2/3/4/5/6/7/8', 'd/1/2/3/4/5/6/7/9'),
     kind: fc.constantFrom(...BLOB_KINDS, ...NAME_KINDS),
-    age: fc.constantFrom<Age>('expired', 'usual', 'recent'),
+    age: fc.constantFrom<Age>('expired', 'usual', 'recent', 'arriving'),
     bytes: fc.nat(100),
   });
   const holdings = fc.uniqueArray(holding, { selector: ({ project, kind, age }: Holding) => project + kind + age });

@@ -81,3 +81,20 @@ test('a store that has just evicted is nearly full, but still asks for the copie
   );
   expect([space.isNearlyFull, space.isFull]).toEqual([true, false]);
 });
+
+test('a blob is not refused because another one arrives during the eviction', async () => {
+  let used = 9;
+  const evict: SpaceDependencies['evict'] = async ({ least }) => {
+    used -= least;
+    // The other blob is in the index now, and its put has not released its reservation yet.
+    if (evictions.push(least) === 1) used += 1;
+    return least;
+  };
+  const evictions: number[] = [];
+  const disk = { ...systemDisk(new Semaphore(1)), roomNow: () => ({ free: GIB, total: GIB }) };
+  const dependencies = { disk, folder: '/', used: () => used, evict, expectShare: async () => {} };
+  const space = new Space(dependencies, { capacityBytes: 10, limits: BLOB_LIMITS });
+  await space.reserve(1);
+  await space.reserve(2);
+  expect(evictions).toEqual([2, 1]);
+});

@@ -109,7 +109,7 @@ it('spares an output that was just stored, although its time ends first', async 
 it('takes the output of a job that is just ending last of all recent ones', async () => {
   const { blobs, recent, state, free } = storeOf('output output output');
   for (const at of [1, 2]) recent.add(blobs.get(at)!.name);
-  state.now += BLOB_LIMITS.jobEndMs;
+  state.now += BLOB_LIMITS.arrivingMs;
   recent.add(blobs.get(0)!.name);
   expect(await free(2)).toEqual([1, 2]);
   expect(await free(1)).toEqual([0, 1, 2]);
