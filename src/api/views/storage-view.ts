@@ -33,7 +33,7 @@ export const limitUsesView = z.object({
 });
 export type LimitUsesView = Wire<typeof limitUsesView>;
 
-const storageMemberView = z.object({
+export const storageMemberView = z.object({
   id: z.string(),
   state: z
     .enum(['counted', 'counting', 'noAnswer', 'tooOld'])
@@ -42,7 +42,7 @@ const storageMemberView = z.object({
 });
 export type StorageMemberView = Wire<typeof storageMemberView>;
 
-const storageProjectView = z.object({
+export const storageProjectView = z.object({
   project: z.string().nullable().describe('Without those below it. Null: uploads that name no project.'),
   bytes,
   keptBytes,
