@@ -98,7 +98,7 @@ export class Surplus {
     return this.#losses.size === 0;
   }
 
-  /** Those that must still lose records, as `holderOf` names them. */
+  /** The projects that must still lose records, as `holderOf` names them. */
   holders(): readonly string[] {
     return [...this.#losses.keys()];
   }

@@ -21,7 +21,7 @@ export interface ProjectSettings {
   /** Its share of the cluster relative to the other projects beside it. */
   readonly weight: number;
   readonly limits: ProjectLimits;
-  /** Its images are deleted when they were not used for this long. Absent: as in the project above it, or never. */
+  /** Images are deleted when they were not used for this long. Absent: as in the project above, or never. */
   readonly imageTtlMs?: number;
 }
 

@@ -17,7 +17,7 @@ export interface RepositoryLinks {
   readonly tags: NamesByDigest;
   /** The manifests that list it. */
   readonly indexes: NamesByDigest;
-  /** Those of the `indexes` that are not replaced. */
+  /** The `indexes` that are not replaced. */
   readonly lastingIndexes: NamesByDigest;
   /** The manifests with it as their subject, such as signatures. */
   readonly referrers: NamesByDigest;

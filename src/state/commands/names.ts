@@ -129,7 +129,7 @@ export const changeNames = defineLogCommand({
 });
 export type ChangeNamesCommand = CommandOf<typeof changeNames>;
 
-/** Those of the names whose changes can mark images as replaced, or remove that mark. */
+/** The names whose changes can mark images as replaced, or remove that mark. */
 function trackedImages<Name extends NameReference>(state: ClusterState, names: readonly Name[]): readonly Name[] {
   return clusterHas(state, 'unusedImages') ? names.filter(({ space }) => space === IMAGE_SPACE) : [];
 }
