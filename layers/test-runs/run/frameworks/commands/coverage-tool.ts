@@ -49,9 +49,9 @@ exit $code`;
  * flags on the data of all batches. Null: the command uses neither. @throws NotDivided
  */
 export async function detectCoverageTool(request: FrameworkRequest, detect: Detect): Promise<Framework | null> {
-  const found = findProgram(request.command, /^(c8|nyc)$/);
+  const found = findProgram(request.command, /^(c8|nyc)(\.js)?$/);
   if (found === null) return null;
-  const name = basename(found.program.at(-1) ?? '');
+  const name = basename(found.program.at(-1) ?? '', '.js');
   const at = startOfCommand(found.args);
   const flags = found.args.slice(0, at).filter((word) => word !== '--');
   // These commands read the data of earlier tests.

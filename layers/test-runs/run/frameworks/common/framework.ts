@@ -153,6 +153,11 @@ export interface FrameworkRequest {
   readonly needsList?: boolean;
   /** All tests may run in several pools, whose coverage is merged. */
   readonly hasPools?: boolean;
+  /**
+   * Later steps of a script may read the files that the command writes. Either `conclude` and `report` write such a file
+   * from the data of all batches, or each batch writes its path, which shows the caller that it is incomplete.
+   */
+  readonly isFollowed?: boolean;
   /** For ids that are known only while the tests run. */
   readonly patterns?: TestPatterns | undefined;
 }
