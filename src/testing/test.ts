@@ -33,6 +33,8 @@ export interface CaseResult {
   readonly file?: string;
   /** The part of a Java build that has run it: `module@execution` or `:task`. */
   readonly execution?: string;
+  /** The group that it belongs to, if the reporting test only needs it, as with a setup project of Playwright. */
+  readonly origin?: string;
   /** Its build has stopped early, so later executions of its test may not have run. */
   readonly isPartial?: true;
   /** A short reason why it failed or was skipped. */

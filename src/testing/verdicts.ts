@@ -35,8 +35,7 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
     const attempts = relevant.flatMap(({ run, cases }) => attemptIn(test, run, cases.get(key), one));
     const verdict = verdictOf(attempts, rules.passes);
     const { suite, name, file, selector, outside } = one;
-    // A failure of a whole suite, such as a package that does not compile, is not that of the test that reports it.
-    const owner = one.outside && name === test.suite && test.name !== null ? { ...test, id: name, name: null } : test;
+    const owner = ownerOf(one, test);
     const isExcused = verdict === 'failed' && rules.isQuarantined(owner, hidesCases ? { ...one, name: test.id } : one);
     return {
       ...common,
@@ -52,6 +51,13 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
   const isSummary = (one: CaseReport): boolean => all.get(qualifiedName(one))?.isSummary === true;
   const verdicts = new Set(judged.filter((one) => !isSummary(one)).map(({ verdict }) => verdict));
   return judged.filter((one) => !isSummary(one) || !verdicts.has(one.verdict));
+}
+
+/** The test whose quarantine excuses a case. As a rule, that is the one that reports it. */
+function ownerOf({ suite, name, origin, outside }: CaseResult, test: Test): Test {
+  if (origin !== undefined) return { id: origin, group: origin, suite, name: null };
+  // A failure of a whole suite, such as a package that does not compile, is not that of the test that reports it.
+  return outside && name === test.suite && test.name !== null ? { ...test, id: name, name: null } : test;
 }
 
 /**

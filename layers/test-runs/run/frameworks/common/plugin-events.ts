@@ -32,6 +32,7 @@ const Case = z.object({
   output: Text.exactOptional(),
   selector: z.array(z.string()).exactOptional(),
   pattern: z.string().exactOptional(),
+  origin: z.string().exactOptional(),
   attachments: z.array(z.object({ name: z.string(), path: z.string() })).exactOptional(),
   outside: z.literal(true).exactOptional(),
 });

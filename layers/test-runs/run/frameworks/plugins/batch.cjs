@@ -160,6 +160,9 @@ exports.finish = (test, ms, cases) => {
   if (sum.parts === 0) exports.emit('end', { test: whole ?? test, ms: sum.ms, cases: sum.cases });
 };
 
+/** @type {(test?: string) => boolean} */
+exports.hasEnded = (test) => open.get(test)?.parts === 0;
+
 /**
  * Claims this unit and the earlier ones. False: another worker has taken it.
  * @param {number} unit

@@ -126,6 +126,8 @@ async function list(config, root) {
     ],
     updates: ['all', 'changed'].includes(config.updateSnapshots),
     undivided: [...only].some((test) => support.has(test.titlePath()[1])) && 'a setup project has a test with `.only`',
+    // A teardown may fail because of any test of its batch, so passing in a retry without the others proves nothing.
+    sharesProcess: config.projects.some(({ teardown }) => support.has(teardown)),
     forbidsRetries: config.failOnFlakyTests,
     allowsEmpty: options.allowsEmpty,
     playwright: {
@@ -137,4 +139,4 @@ async function list(config, root) {
   });
 }
 
-module.exports = { describe, list, modesOf, usersConfig };
+module.exports = { describe, list, modesOf, supportOf, usersConfig };

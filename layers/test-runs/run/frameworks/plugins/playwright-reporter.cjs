@@ -6,7 +6,7 @@
 const { copyFileSync, existsSync, mkdirSync, mkdtempSync, writeFileSync } = require('node:fs');
 const { basename, join, resolve } = require('node:path');
 const batch = require('./batch.cjs');
-const { describe, list, modesOf, usersConfig } = require('./playwright-list.cjs');
+const { describe, list, modesOf, supportOf, usersConfig } = require('./playwright-list.cjs');
 const { guardServers, printPorts, serversOf } = require('./playwright-servers.cjs');
 
 const EXTENSIONS = { 'text/plain': '.txt', 'application/json': '.json', 'image/png': '.png', 'image/jpeg': '.jpg' };
@@ -26,16 +26,13 @@ batch.rewriteMessages((message) => {
   return { ...message, params: { ...message.params, runnerParams: { ...own, ...numbers } } };
 });
 
-/**
- * Setup and teardown projects run in many batches. One test that needs them reports their cases, so that they count once.
- * @type {(test: TestCase) => string | undefined}
- */
-const ownerOf = (test) => batch.listing?.playwright?.owners[test.titlePath()[1]];
+/** @type {(test: TestCase) => string} */
+const projectOf = (test) => test.titlePath()[1];
 
-/** @type {(test: TestCase) => string | undefined} */
+/** The tests of setup and teardown projects have no id. @type {(test: TestCase) => string | undefined} */
 function idOf(test) {
   const { id, group } = describe(test);
-  return batch.whole ?? [group, id, ownerOf(test)].find((one) => batch.ids.has(one));
+  return batch.whole ?? [group, id].find((one) => batch.ids.has(one));
 }
 
 /** Those in memory or outside of the project become files in it. @type {(test: TestCase) => Attachment[]} */
@@ -65,7 +62,7 @@ function attachmentsOf(test) {
 /** The result after Playwright's own retries. @type {(test: TestCase, config: FullConfig) => CaseResult} */
 function caseOf(test, { failOnFlakyTests }) {
   const { id, suite, name } = describe(test);
-  const [file, project, outcome] = [batch.pathOf(test.location.file), test.titlePath()[1], test.outcome()];
+  const [file, project, outcome] = [batch.pathOf(test.location.file), projectOf(test), test.outcome()];
   const selector = [`${file}:${String(test.location.line)}`, ...(project ? [`--project=${project}`] : [])];
   const attachments = attachmentsOf(test);
   const ms = Math.max(test.results.at(-1).duration, 0);
@@ -127,9 +124,7 @@ class Reporter {
 
   /** @param {TestCase} test */
   report(test) {
-    // For the scheduler, the time of a setup project is part of the start of a batch.
-    const ms = ownerOf(test) === undefined ? this.open.get(test) : 0;
-    if (isConclusive(test)) batch.finish(idOf(test), ms, [caseOf(test, this.config)]);
+    if (isConclusive(test)) batch.finish(idOf(test), this.open.get(test), [caseOf(test, this.config)]);
     this.open.delete(test);
   }
 
@@ -148,14 +143,31 @@ class Reporter {
     const all = this.root.allTests();
     const emptied = batch.tests?.filter(({ id, omits }) => omits?.length && !all.some((test) => idOf(test) === id));
     for (const { id } of emptied ?? []) batch.emit('end', { test: id, ms: 0, cases: [] });
-    const support = all.filter((test) => (ownerOf(test) !== undefined || !idOf(test)) && test.results.length > 0);
-    const failed = support.find((test) => caseOf(test, this.config).status === 'failed');
-    if (failed === undefined) return;
-    const { output } = caseOf(failed, this.config);
-    const prevented = all.filter((test) => idOf(test) && test.results.length === 0);
-    if (prevented.length === 0 && !idOf(failed)) batch.emit('error', { text: output });
-    const failure = { status: 'failed', ms: 0, message: 'its setup project failed', output };
+    const support = all.filter((test) => !idOf(test) && test.results.length > 0);
+    const failed = support.map((test) => caseOf(test, this.config)).find(({ status }) => status === 'failed');
+    const prevented = failed ? all.filter((test) => idOf(test) && test.results.length === 0) : [];
+    const failure = { status: 'failed', ms: 0, message: 'its setup project failed', output: failed?.output };
     for (const test of prevented) batch.finish(idOf(test), 0, [{ ...describe(test), ...failure }]);
+    const ended = all.filter((test) => batch.hasEnded(idOf(test)));
+    for (const test of support) this.reportSupport(test, ended);
+  }
+
+  /**
+   * Setup and teardown projects run in many batches. Only the batch with their owner reports that they have passed, so
+   * that they count once. Each batch reports a failure, with a test that needs the project and is retried for it.
+   * @param {TestCase} test
+   * @param {TestCase[]} ended the tests that have a result, to which cases can be added
+   */
+  reportSupport(test, ended) {
+    const project = projectOf(test);
+    const { pattern: _, ...result } = { ...caseOf(test, this.config), origin: describe(test).group };
+    const owner = batch.listing.playwright.owners[project];
+    // For the scheduler, the time of such a project is part of the start of a batch.
+    if (batch.hasEnded(owner)) return batch.emit('end', { test: owner, ms: 0, cases: [result] });
+    if (result.status !== 'failed') return;
+    const dependent = ended.find((one) => supportOf(projectOf(one), this.config).includes(project));
+    if (dependent) batch.emit('end', { test: idOf(dependent), ms: 0, cases: [{ ...result, outside: true }] });
+    else batch.emit('error', { text: result.output });
   }
 }
 
