@@ -26,6 +26,8 @@ const PLUGINS = {
 };
 
 export const JAVASCRIPT_FRAMEWORK = /^(vitest|jest|mocha|playwright|node)$/;
+/** Unlike those of the other tools, this file does not have the name of its tool. */
+const PLAYWRIGHT_PROGRAM = /\/(@playwright\/test|playwright)\/cli\.js$/;
 
 /** In a folder with this name, the plugins are neither compiled nor part of the coverage. */
 const INSTALL = `mkdir "$QUORATE_TEST_IN/node_modules" && mv "$QUORATE_TEST_IN"/*.[cm]js "$QUORATE_TEST_IN/node_modules" || exit`;
@@ -158,9 +160,11 @@ export function lastFlagValue(args: readonly string[], flag: RegExp): string | u
 /** Finds a tool of JavaScript in a command. @throws NotDivided if it has one of the `undivided` flags */
 export function findNodeTool(request: FrameworkRequest, tool: string, undivided: RegExp): NodeInvocation | null {
   const { command, folder, name } = request;
-  const found = findProgram(command, new RegExp(`^_?${tool}(\\.[cm]?js|@.+)?$`));
+  const named = command.map((word) => (PLAYWRIGHT_PROGRAM.test(word) ? 'playwright' : word));
+  const found = findProgram(named, new RegExp(`^_?${tool}(\\.[cm]?js|@.+)?$`));
   if (found === null && name !== tool) return null;
-  const { program, args } = found ?? { program: command, args: [] };
+  const program = command.slice(0, found?.program.length);
+  const args = command.slice(program.length);
   const flag = args.find((word) => undivided.test(word.replace(/=.*/s, '')));
   if (flag !== undefined) throw new NotDivided(`it uses ${flag}`, OBSERVER);
   // npx needs longer to start than many tests need to run.
