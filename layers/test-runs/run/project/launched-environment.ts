@@ -10,6 +10,9 @@ import { isEnvironment } from './python-environments.ts';
  * Poetry, Pipenv and PDM find their virtual environment by the path of the project. In a worker's copy they would create
  * an empty one, and start the machine's pytest. So the launcher is asked for its environment where that was installed,
  * and workers name it in VIRTUAL_ENV, which all three accept.
+ *
+ * Hatch ignores that variable, and fills a new environment from its configuration. A framework that was installed by
+ * hand is missing there, so the programs of the original environment precede those of the machine in PATH.
  */
 
 /** This file names the environment that `--prepare` has installed, by its path in the work folder. */
@@ -22,6 +25,8 @@ export interface Launcher {
   readonly folder: string;
   /** A shell command that prints the path of its virtual environment. Null: it has none. */
   readonly question: string | null;
+  /** It does not accept an environment in VIRTUAL_ENV. */
+  readonly createsItsOwn?: true;
 }
 
 interface LauncherRequest {
@@ -37,7 +42,8 @@ interface LauncherRequest {
 /** How the workers of a run get the environment of its launcher. */
 export type LaunchedEnvironment =
   | { readonly kind: 'none' }
-  | { readonly kind: 'here'; readonly path: string }
+  /** `use` makes the line that precedes each step, from the quoted path of the worker's copy. */
+  | { readonly kind: 'here'; readonly path: string; readonly use: (copy: string) => string }
   /** `note` follows the script of `--prepare`, and `use` precedes each later step. */
   | { readonly kind: 'prepared'; readonly note: string; readonly use: string };
 
@@ -49,8 +55,10 @@ export async function findLaunchedEnvironment(request: LauncherRequest): Promise
   if (first === undefined || first.question === null || !isOnly || !mayUse(framework, 'python'))
     return { kind: 'none' };
   const question = `cd ./${quote(relative(request.folder, first.folder))} && ${first.question}`;
+  const use = (copy: string): string =>
+    first.createsItsOwn ? `export PATH=${copy}/bin:"$PATH"` : `export VIRTUAL_ENV=${copy}`;
   if (site === 'cluster') {
-    if (workers.prepare !== undefined) return preparedEnvironment(question);
+    if (workers.prepare !== undefined) return preparedEnvironment(question, use);
     // The image or the command may provide an environment, and workers may lack the interpreter of the user's.
     if (workers.image !== undefined || workers.setup?.includes(first.name)) return { kind: 'none' };
   }
@@ -64,14 +72,14 @@ export async function findLaunchedEnvironment(request: LauncherRequest): Promise
   } as const;
   const { stdout } = await runTool(['/bin/sh', '-c', question], options);
   const path = stdout.toString().trimEnd().split('\n').at(-1) ?? '';
-  return path.startsWith('/') && isEnvironment(path) ? { kind: 'here', path } : { kind: 'none' };
+  return path.startsWith('/') && isEnvironment(path) ? { kind: 'here', path, use } : { kind: 'none' };
 }
 
-function preparedEnvironment(question: string): LaunchedEnvironment {
+function preparedEnvironment(question: string, use: (copy: string) => string): LaunchedEnvironment {
   return {
     kind: 'prepared',
     note: `_found=$( (${question}) 2>/dev/null | tail -n 1)
 case $_found in "$_work"/*) mkdir -p "$_work/outside" && printf '%s\\n' "\${_found#"$_work"/}" >${PREPARED} ;; esac`,
-    use: `[ ! -f ${PREPARED} ] || export VIRTUAL_ENV="$_work/$(cat ${PREPARED})"`,
+    use: `[ ! -f ${PREPARED} ] || ${use(`"$_work/$(cat ${PREPARED})"`)}`,
   };
 }

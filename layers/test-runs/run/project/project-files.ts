@@ -273,7 +273,7 @@ async function exportsFor(
   }
   if (launched.kind === 'prepared') lines.push(launched.use);
   else if (launched.kind === 'here')
-    lines.push(`export VIRTUAL_ENV=${copiedFolders([launched.path], folder, findCopy) ?? quote(launched.path)}`);
+    lines.push(launched.use(copiedFolders([launched.path], folder, findCopy) ?? quote(launched.path)));
   if (uses(framework, 'python') && !isActivated && (site === 'local' || workers.prepare === undefined)) {
     // A Python that is not copied would import an editable installation from the original folder.
     const editable = (await importPathsOf(command, folder, env)).filter(

@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { quote } from '../../../../../src/base/text.ts';
 import type { Launcher } from '../../project/launched-environment.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 
@@ -11,7 +12,9 @@ const QUESTIONS: Readonly<Record<string, string | null>> = {
   mamba: null,
   micromamba: null,
 };
-const LAUNCHER = new RegExp(`^(?:${Object.keys(QUESTIONS).join('|')})$`);
+const LAUNCHER = new RegExp(`^(?:${[...Object.keys(QUESTIONS), 'hatch'].join('|')})$`);
+/** A matrix has several environments, and none of them can stand for the others. */
+const ONLY_LINE = `awk '{ line = $0 } END { if (NR == 1) print line }'`;
 
 /** The program that chooses the Python environment of a command, if there is one. */
 export function findLaunchers(command: readonly string[], folder: string): readonly Launcher[] {
@@ -24,6 +27,19 @@ export function findLaunchers(command: readonly string[], folder: string): reado
   // Such a name can also be an argument, as in `python manage.py test poetry`.
   if (!isRun && found.program.length > 1) return [];
   const start = shellWords([...found.program, ...(isRun ? options : [])]);
+  if (name === 'hatch') {
+    if (!isRun || !found.args.includes('run')) return [];
+    const environment = environmentOfHatch(options, found.args.slice(options.length + 1));
+    return [{ name, folder, question: `${start} env find ${environment} | ${ONLY_LINE}`, createsItsOwn: true }];
+  }
   const question = QUESTIONS[name] ?? null;
   return [{ name, folder, question: question && `${start} ${question}` }];
+}
+
+/** The name of the environment of `hatch OPTIONS run ARGS`, as a word for a shell. */
+function environmentOfHatch(options: readonly string[], args: readonly string[]): string {
+  // Arguments that begin with a sign select from a matrix.
+  const prefix = /^([^:]+):/.exec(args.find((word) => !/^[+-]/.test(word)) ?? '');
+  const name = (prefix ?? /(?:^| )(?:-e ?|--env[ =])(\S+)/.exec(options.join(' ')))?.[1];
+  return name === undefined ? '"${HATCH_ENV:-default}"' : quote(name);
 }

@@ -1,28 +1,40 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { quote } from '../../../../../src/base/text.ts';
 import type { Framework } from '../common/framework.ts';
 
-/** sitecustomize.py leaves this file if a framework starts behind a virtual environment that its step has created. */
+/**
+ * sitecustomize.py leaves this file if a framework starts behind a virtual environment that its step has created. If the
+ * framework runs outside of that environment, the file names its interpreter.
+ */
 const MARK = 'new-environment';
 const NOTICE =
   'the command creates a new virtual environment on each worker, which may lack packages that yours has; to use yours, activate it and start the framework directly';
+const OUTSIDE = 'that environment lacks the framework, so the tests run with';
 
 /** For the end of a command that runs whole, whose output the user sees. */
-export const PRINT_NEW_ENVIRONMENT = `[ ! -f "$QUORATE_TEST_OUT/${MARK}" ] || echo ${quote(`quorate: ${NOTICE}`)}`;
+export const PRINT_NEW_ENVIRONMENT = `quorate_mark=$QUORATE_TEST_OUT/${MARK}
+[ ! -f "$quorate_mark" ] || echo ${quote(`quorate: ${NOTICE}`)}
+[ ! -s "$quorate_mark" ] || echo "quorate: ${OUTSIDE} $(cat "$quorate_mark")"`;
 
 /** Adds a notice if the listing has shown that workers do not run the tests in the user's environment. */
 export function noticingNewEnvironment(framework: Framework): Framework {
-  let isNew = false;
+  let added: readonly string[] = [];
   return {
     ...framework,
     readList(result) {
-      isNew = existsSync(join(result.folder, MARK));
+      added = noticesOf(join(result.folder, MARK));
       return framework.readList(result);
     },
     configured() {
       const configured = framework.configured?.() ?? {};
-      return isNew ? { ...configured, notices: [...(configured.notices ?? []), NOTICE] } : configured;
+      return added.length > 0 ? { ...configured, notices: [...(configured.notices ?? []), ...added] } : configured;
     },
   };
+}
+
+function noticesOf(mark: string): readonly string[] {
+  if (!existsSync(mark)) return [];
+  const interpreter = readFileSync(mark, 'utf8');
+  return interpreter === '' ? [NOTICE] : [NOTICE, `${OUTSIDE} ${interpreter}`];
 }

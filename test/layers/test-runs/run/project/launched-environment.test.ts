@@ -17,13 +17,15 @@ const MACHINE = {
   'bin/poetry': '#!/bin/sh\n[ "$*" = "env info --path" ] && echo "$HOME/shop env"',
   'bin/pipenv': '#!/bin/sh\n[ "$*" = --venv ] && echo "$HOME/shop env"',
   'bin/pdm': `#!/bin/sh\n[ "$*" = "venv activate" ] && echo "source '$HOME/shop env/bin/activate'"`,
+  'bin/hatch': `#!/bin/sh
+case $* in *'env find default' | *'env find test') echo "$HOME/shop env" ;; *'env find matrix') printf '%s\\n' /a "$HOME/shop env" ;; esac`,
   'shop env/pyvenv.cfg': '',
   'shop/sub/test_a.py': '',
 };
 
 async function openRun(command: readonly string[], site: 'local' | 'cluster', workers: WorkerSettings = {}) {
   const home = realpathSync((await projectFolder(MACHINE)).path);
-  for (const name of ['poetry', 'pipenv', 'pdm']) chmodSync(join(home, 'bin', name), 0o755);
+  for (const name of ['poetry', 'pipenv', 'pdm', 'hatch']) chmodSync(join(home, 'bin', name), 0o755);
   const folder = join(home, 'shop');
   const env = { PATH: `${home}/bin:/usr/bin:/bin`, HOME: home };
   const framework = await detectFramework({ command, folder, env, name: null, list: null, split: null });
@@ -46,6 +48,22 @@ describe('the environment of a launcher', () => {
     expect(files.outside).toEqual([{ source: join(home, 'shop env'), path: 'outside/0' }]);
     expect(environmentIn('/work')).toBe('/work/outside/0');
   });
+
+  it.each(['hatch run pytest', 'hatch run test:cov', 'hatch -e test run pytest'])(
+    'provides the programs that the new environment of `%s` lacks',
+    async (command) => {
+      const { files, inWork, environmentIn } = await openRun(command.split(' '), 'cluster');
+      expect(inWork('/work', `${files.exports}\necho "$PATH"`)).toMatch(/^\/work\/outside\/0\/bin:/);
+      expect(environmentIn('/work')).toBe('');
+    },
+  );
+
+  it.each(['hatch run +py=3 matrix:pytest', 'hatch --env=other run pytest'])(
+    'is not copied for `%s`',
+    async (command) => {
+      expect((await openRun(command.split(' '), 'cluster')).files.outside).toEqual([]);
+    },
+  );
 
   it('is used in its place by local workers', async () => {
     const { home, environmentIn } = await openRun(['poetry', 'run', 'pytest'], 'local');

@@ -28,7 +28,9 @@ def note_new_environment():  # type: () -> None
     for prefix in (sys.prefix, os.environ.get("VIRTUAL_ENV", sys.prefix)):
         settings = os.path.join(prefix, "pyvenv.cfg")
         if os.path.exists(settings) and step_began < os.path.getmtime(settings) <= time.time():
-            open(os.path.join(os.environ["QUORATE_TEST_OUT"], "new-environment"), "w").close()
+            with open(os.path.join(os.environ["QUORATE_TEST_OUT"], "new-environment"), "wb") as mark:
+                if not os.path.samefile(prefix, sys.prefix):
+                    mark.write(os.fsencode(sys.executable))
 
 
 def attach(framework):  # type: (str) -> None
