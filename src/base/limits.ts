@@ -212,6 +212,8 @@ export const LIMITS = {
   testRuns: 10_000,
   /** Workers in one pool of a test run. */
   testWorkers: 256,
+  /** The starts of frameworks that are divided in one script of a test run. Further ones run whole. */
+  testStarts: 1000,
   /** The shortest time for which a test run starts batches on a device that others wait for. */
   testDeviceTurnMs: 30_000,
   /** How long a test run waits for Poetry, Pipenv or PDM to name its virtual environment. */

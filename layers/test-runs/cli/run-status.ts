@@ -99,6 +99,10 @@ export class RunStatus {
     ].join(', ');
   }
 
+  includes({ worker, tests }: Batch): boolean {
+    return this.#pools.has(worker.pool) && tests.every(({ id }) => this.#tests.has(id));
+  }
+
   /** Whether all its tests have a result from an earlier batch. */
   isRepetition({ worker, tests, isRetry }: Batch): boolean {
     return isRetry && tests.every(({ id }) => this.#results.has(keyOf(worker.pool, id)));

@@ -40,10 +40,13 @@ export class TerminalReport implements Disposable {
   readonly #warnings: { readonly code: string; readonly detail: string }[] = [];
   /** The notices that are shown again after a failure. */
   readonly #reminders: string[] = [];
-  /** By the index of a running batch. Null: it repeats a command whose output was shown. */
-  readonly #outputs = new Map<number, LiveOutput | null>();
+  /** Of the running batches. Null: it repeats a command whose output was shown. */
+  readonly #outputs = new Map<Batch, LiveOutput | null>();
   /** What happens until the tests are listed. */
   #phase = 'starting';
+  /** A script has one for itself, and one for each framework that it starts. */
+  readonly #statuses: RunStatus[] = [];
+  /** The status that has changed last. */
   #status: RunStatus | null = null;
   #isStopping = false;
   #longStep: NodeJS.Timeout | undefined;
@@ -66,8 +69,8 @@ export class TerminalReport implements Disposable {
         return;
       case 'uploading':
         return this.#showUpload(event);
-      case 'stepStarted':
-        return this.#showStep(event);
+      case 'preparing':
+        return this.#showPreparing(event);
       case 'waiting':
         this.#progress.clear();
         return printWaitNotice(this.#context, event.notice);
@@ -128,7 +131,7 @@ export class TerminalReport implements Disposable {
 
   #describeProgress(): string {
     if (this.#isStopping) return 'stopping';
-    const tail = this.#outputs.size === 1 && this.#outputs.values().next().value?.tail;
+    const tail = this.#statuses.length === 1 && this.#outputs.size === 1 && this.#outputs.values().next().value?.tail;
     return `${this.#status?.describe() ?? this.#phase}${tail ? `: ${tail}` : ''}`;
   }
 
@@ -139,18 +142,26 @@ export class TerminalReport implements Disposable {
     this.#progress.set(done, { total: hasEnded ? null : total });
   }
 
-  #showStep({ step, job }: Event<'stepStarted'>): void {
-    this.#phase = step;
+  #showPreparing({ job }: Event<'preparing'>): void {
+    this.#phase = 'preparing';
     clearTimeout(this.#longStep);
     if (job === null) return;
-    this.#longStep = setTimeout(() => this.#notify(`${step}; to watch: quorate logs -f ${job}`), LONG_STEP_MS).unref();
+    this.#longStep = setTimeout(
+      () => this.#notify(`preparing; to watch: quorate logs -f ${job}`),
+      LONG_STEP_MS,
+    ).unref();
   }
 
   #showHeadline(listed: Event<'listed'>): void {
     clearTimeout(this.#longStep);
     this.#status = new RunStatus(listed);
+    this.#statuses.push(this.#status);
     this.#updateProgress();
     this.#notify(this.#status.headline(this.#options.site === 'local' ? 'this machine' : 'the cluster'));
+  }
+
+  #statusOf(batch: Batch): RunStatus | null {
+    return this.#statuses.findLast((status) => status.includes(batch)) ?? this.#status;
   }
 
   #updateProgress(): void {
@@ -159,18 +170,20 @@ export class TerminalReport implements Disposable {
   }
 
   #showLive({ batch, text }: Event<'output'>): void {
-    if (!this.#outputs.has(batch.index)) {
-      const company = this.#status?.total === 1 ? 'alone' : 'withOthers';
-      this.#outputs.set(batch.index, this.#status?.isRepetition(batch) ? null : new LiveOutput(batch, company));
+    if (!this.#outputs.has(batch)) {
+      const status = this.#statusOf(batch);
+      const company = status?.total === 1 ? 'alone' : 'withOthers';
+      this.#outputs.set(batch, status?.isRepetition(batch) ? null : new LiveOutput(batch, company));
     }
-    this.#print(this.#context.stdout, this.#outputs.get(batch.index)?.push(text) ?? []);
+    this.#print(this.#context.stdout, this.#outputs.get(batch)?.push(text) ?? []);
   }
 
   #showResults({ batch, results }: Event<'testsEnded'>): void {
+    this.#status = this.#statusOf(batch);
     this.#status?.addResults(batch, results);
     this.#updateProgress();
     // More output of a command may follow its results.
-    if (!this.#outputs.get(batch.index))
+    if (!this.#outputs.get(batch))
       this.#showFailures(
         batch,
         [...results.values()].flatMap(({ cases }) => cases),
@@ -179,16 +192,18 @@ export class TerminalReport implements Disposable {
 
   #endBatch(event: Event<'batchEnded'>): void {
     const { batch, failures } = event;
+    this.#status = this.#statusOf(batch);
     this.#status?.endBatch(event);
     this.#updateProgress();
-    this.#print(this.#context.stdout, this.#outputs.get(batch.index)?.end() ?? []);
+    this.#print(this.#context.stdout, this.#outputs.get(batch)?.end() ?? []);
     this.#showFailures(batch, failures);
-    this.#outputs.delete(batch.index);
+    this.#outputs.delete(batch);
   }
 
-  #showFailures({ index, tests, worker }: Batch, cases: readonly CaseResult[]): void {
+  #showFailures(batch: Batch, cases: readonly CaseResult[]): void {
+    const { tests, worker } = batch;
     const failures = numberRepeated(cases.filter(({ status }) => status === 'failed'));
-    const wasPrinted = Boolean(this.#outputs.get(index)) && tests.length === 1;
+    const wasPrinted = Boolean(this.#outputs.get(batch)) && tests.length === 1;
     const isExplained = failures.length > 1 && failures.some(({ isSummary }) => isSummary);
     // In Go, a subtest fails its parent, which has nothing to add.
     const parents = new Set(failures.map(({ name }) => name.slice(0, name.lastIndexOf('/') + 1)));

@@ -1,7 +1,7 @@
 import type { Action } from '../../../node/cli/flags/define-command.ts';
 import type { RunReport, TestRunEvent } from '../run/results/run-report.ts';
 import type { Settings } from '../run/settings/settings.ts';
-import { allowsEmpty, openTestRun, RunCancelled, runTests } from '../run/test-run.ts';
+import { openTestRun, RunCancelled, runTests } from '../run/test-run.ts';
 import { StepFailed, WorkerLost } from '../run/workers/workspace.ts';
 import { connect, EXIT, interruptExitCode, printReport, untilInterrupted } from '../../../node/cli/index.ts';
 import { chooseCluster, lacksAccess } from './choose-cluster.ts';
@@ -38,7 +38,7 @@ export const test: Action<typeof TEST> = async (context, { command }, options) =
     try {
       const report = await runTests(run, signal);
       await terminal.flush();
-      if (report.cases.length > 0 || allowsEmpty(run) || report.result === 'interrupted')
+      if (report.cases.length > 0 || report.allowsEmpty || report.result === 'interrupted')
         return exitCodeOf(report, settings);
       return await fail('there are no tests to run', 'noTests', EXIT.none, 'if that is expected, add --allow-empty');
     } catch (error) {

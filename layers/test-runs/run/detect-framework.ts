@@ -1,6 +1,5 @@
 import { UsageError } from '../../../node/client/usage-error.ts';
 import { detectCommand } from './frameworks/commands/detect-command.ts';
-import { ASSIGNMENT } from './frameworks/commands/divide-command.ts';
 import type { Detect, Framework, FrameworkRequest } from './frameworks/common/framework.ts';
 import { findProgram } from './frameworks/common/invocation.ts';
 import { genericFramework, findPlaceholders } from './frameworks/generic/generic.ts';
@@ -17,6 +16,8 @@ import { detectDjango, detectPytest, detectUnittest } from './frameworks/python.
 import { detectRSpec } from './frameworks/rspec.ts';
 import { detectCargoTest } from './frameworks/rust/cargo-test.ts';
 import { detectNextest } from './frameworks/rust/nextest.ts';
+
+const ASSIGNMENT = /^[A-Za-z_]\w*=/;
 
 /** By their names for `--framework`, in the order in which they are tried. */
 const FRAMEWORKS: Readonly<Record<string, Detect>> = {

@@ -1,23 +1,20 @@
 import { realpath } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import type { JobView } from '../../../src/api/views/views.ts';
-import { formatCommand, formatCount } from '../../../src/api/wording/format.ts';
+import { formatCommand } from '../../../src/api/wording/format.ts';
 import { errorMessage } from '../../../src/base/errors.ts';
 import { shorten } from '../../../src/base/text.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { isClientError } from '../../../src/client/http/client-error.ts';
-import { shortBatches } from '../../../src/testing/batching.ts';
-import { Scheduler, type SchedulerOptions } from '../../../src/testing/scheduler.ts';
-import type { Test } from '../../../src/testing/test.ts';
+import type { SchedulerOptions } from '../../../src/testing/scheduler.ts';
 import { reserveResultsFolder } from '../../../node/client/results-folder.ts';
 import { CoverageMerger } from './coverage/coverage-merger.ts';
 import { detectFramework } from './detect-framework.ts';
-import { Dispatcher } from './dispatch/dispatcher.ts';
+import { type DispatchContext, dispatchTests, type RunResults } from './dispatch/dispatch-tests.ts';
 import { Remarks } from './dispatch/remarks.ts';
-import { Steps } from './dispatch/steps.ts';
 import { ReturnedFiles } from './files/returned-files.ts';
 import { androidFramework } from './frameworks/android/android.ts';
-import type { Configured, Framework } from './frameworks/common/framework.ts';
+import type { Framework } from './frameworks/common/framework.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
 import { shortHash } from './history/segment-store.ts';
@@ -33,9 +30,11 @@ import { clearReports, type ReportTargets, writeReports } from './reports/write-
 import { failedAttempts, nameSome, plainAttemptText, skipReason } from './results/describe-case.ts';
 import { checkSkipLimit, describeLostTests, findLostTests } from './results/lost-tests.ts';
 import { shortestPossibleMs, type RunReport, type TestRunListener } from './results/run-report.ts';
+import { runScript, type ScriptOutcome, type ScriptRequest } from './scripts/run-script.ts';
 import { readQuarantine } from './settings/quarantine.ts';
 import type { TestRunSettings } from './settings/settings.ts';
 import { openClusterSite } from './workers/cluster-site.ts';
+import type { CopyWorkspace } from './workers/copy-workspace.ts';
 import { openLocalSite } from './workers/local-site.ts';
 import type { SiteRequest } from './workers/site-request.ts';
 import { type Site, StepFailed, WorkerLost } from './workers/workspace.ts';
@@ -135,10 +134,10 @@ async function surroundingsOf(
 /**
  * Runs the tests, writes the reports and records the results in the history and in the cluster.
  * @param signal stops all workers. If the tests were listed by then, the report has the result `interrupted`
- * @throws StepFailed if preparing, compiling or listing fails; WorkerLost if no worker could list the tests; the reason
+ * @throws StepFailed if preparing or listing fails; WorkerLost if no worker could list the tests; the reason
  *   of the signal if it aborts before that; RunCancelled if the run is cancelled through the API before that
  */
-export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunReport> {
+export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunReport & Pick<Executed, 'allowsEmpty'>> {
   const { dependencies, settings, suite, branch, targets, secrets } = run;
   const history =
     settings.history === 'use' ? openHistory(dependencies, { suite, branch, project: settings.project }) : null;
@@ -159,17 +158,22 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
   try {
     const site = new AsyncDisposableStack();
     const observed = { ...run, dependencies: { ...dependencies, onEvent } };
-    const { results, isBaseline } = await execute(observed, { coverage, recorder, history }, cleanup.use(site), stop);
+    const { results, isBaseline, allowsEmpty } = await execute(
+      observed,
+      { coverage, recorder, history },
+      cleanup.use(site),
+      stop,
+    );
     // The site closes meanwhile. The result does not wait for that, which takes long if a node is frozen.
     cleanup.adopt(site.disposeAsync(), (closed) => closed).catch(() => undefined);
     const report = maskReport({ ...results, ...(notices.size > 0 && { notices: [...notices] }) }, secrets);
     const page = await writeReports(report, targets);
     for (const event of await coverage.write(targets.folder)) dependencies.onEvent(event);
-    const end = { ...endOf(run, report), written: { report, folder: targets.folder } };
+    const end = { ...endOf(report, allowsEmpty), written: { report, folder: targets.folder } };
     const selection = isBaseline ? selectionOf(run) : undefined;
     await Promise.all([(await history)?.record(report, selection), recorder?.finish(end)]);
     dependencies.onEvent({ kind: 'finished', report, page });
-    return report;
+    return { ...report, allowsEmpty };
   } catch (error) {
     await recorder?.checkCancelled();
     const failure = {
@@ -184,11 +188,6 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
 /** Someone has cancelled the run through the API before its tests were listed. */
 export class RunCancelled extends Error {}
 
-/** Whether a run without tests passes. */
-export function allowsEmpty({ settings, framework }: TestRun): boolean {
-  return settings.allowEmpty === true || framework.configured?.().allowsEmpty === true;
-}
-
 function recorderOf(run: TestRun, onEvent: TestRunListener): RunRecorder | null {
   const { recordsWith: client, secrets, job, suite, branch, settings, framework } = run;
   if (client === null) return null;
@@ -200,9 +199,9 @@ function recorderOf(run: TestRun, onEvent: TestRunListener): RunRecorder | null 
 }
 
 /** The record passes only if the command does. */
-function endOf(run: TestRun, { result, cases }: RunReport): RunEnd {
+function endOf({ result, cases }: RunReport, allowsEmpty: boolean): RunEnd {
   if (result !== 'passed') return { result };
-  if (cases.length === 0 && !allowsEmpty(run)) return { result: 'incomplete', problem: 'there are no tests to run' };
+  if (cases.length === 0 && !allowsEmpty) return { result: 'incomplete', problem: 'there are no tests to run' };
   return { result: cases.some(({ verdict }) => verdict === 'notRun') ? 'incomplete' : result };
 }
 
@@ -216,6 +215,8 @@ interface Executed {
   readonly results: RunReport;
   /** Whether the next run is compared with this one, to find the tests that it has lost. */
   readonly isBaseline: boolean;
+  /** Whether it passes without tests. */
+  readonly allowsEmpty: boolean;
 }
 
 async function execute(
@@ -225,7 +226,6 @@ async function execute(
   signal: AbortSignal,
 ): Promise<Executed> {
   const { dependencies, settings, framework, suite, branch } = run;
-  const { setup, device } = settings.workers;
   const [startedAt, began] = [new Date().toISOString(), performance.now()];
   const now = (): number => Math.round(performance.now() - began);
   const project = projectRequestOf(run, signal);
@@ -239,44 +239,32 @@ async function execute(
   };
   notify([...(settings.notices ?? []), ...(framework.notices ?? []), ...noticesOf(project, files)]);
   const site = await openSite(run, { ...project, files, cleanup }).catch(explain);
-  const samplesOf = (await history)?.samplesOf ?? (() => []);
   const remarks = new Remarks();
   const returned = new ReturnedFiles({
     root: run.location.root,
     results: run.targets.folder,
-    destination: framework.updatesFiles ? 'workingCopy' : 'report',
     secrets: [...(settings.workers.secrets ?? []), ...run.secrets.names],
   });
-  const steps = new Steps(framework, coverage, {
-    ...settings,
-    setup,
-    device,
+  const context: DispatchContext = {
+    settings,
+    quarantine: run.quarantine,
+    secrets: run.secrets,
+    history: (await history)?.samplesOf ?? (() => []),
+    coverage,
     files: returned,
     remarks,
-    secrets: run.secrets,
-  });
-  const scheduler = await new Dispatcher({
-    site,
-    steps,
-    schedule(listed) {
-      const started = schedule(run, listed, site, { history: samplesOf, maxFailures: steps.maxFailures });
-      recorder?.noteResults(started);
-      return started;
-    },
     now,
     onEvent: dependencies.onEvent,
-  })
-    .run(signal)
-    .catch(explain);
+    onScheduled: () => recorder?.noteResults(),
+  };
+  const onResults = (results: RunResults): void => recorder?.noteResults(results);
+  const request = { framework, cwd: files.cwd, site, cleanup, onResults };
+  const { results: scheduled, frameworks } = await dispatch(context, request, signal).catch(explain);
   await recorder?.checkCancelled();
   notify([...(await returned.finish()), ...remarks.notices()]);
-  if (scheduler.hasStopped() && scheduler.open() > 0)
-    notify([
-      `the run has stopped, because the command asks for that after ${formatCount(steps.maxFailures, 'failure')}`,
-    ]);
-  if (scheduler.conclusion() === 'passed') notify(quarantineNotices(scheduler));
-  const isBaseline = !signal.aborted && checkLostTests(run, scheduler, await history);
-  const report = scheduler.report();
+  if (scheduled.conclusion() === 'passed') notify(quarantineNotices(scheduled));
+  const isBaseline = !signal.aborted && checkLostTests(run, scheduled, await history);
+  const report = scheduled.report();
   const failures = report.cases
     .filter(({ verdict }) => verdict === 'failed')
     .map((one) => plainAttemptText(failedAttempts(one)[0]).details);
@@ -286,19 +274,31 @@ async function execute(
     suite,
     branch,
     command: settings.command,
-    framework: framework.name,
+    framework: [...new Set(frameworks.map(({ name }) => name))].join('+'),
     startedAt,
     totalMs: now(),
     lowerBoundMs: shortestPossibleMs(report),
-    result: signal.aborted ? 'interrupted' : scheduler.conclusion(),
+    result: signal.aborted ? 'interrupted' : scheduled.conclusion(),
     ...report,
     ...(remarks.all().length > 0 && { remarks: remarks.all() }),
   };
-  return { results, isBaseline };
+  const allowsEmpty = settings.allowEmpty === true || frameworks.every((one) => one.configured?.().allowsEmpty);
+  return { results, isBaseline, allowsEmpty };
 }
 
-function quarantineNotices(scheduler: Scheduler): readonly string[] {
-  const ids = scheduler.unconfirmedQuarantines().map(({ id }) => id);
+async function dispatch(
+  context: DispatchContext,
+  request: Omit<ScriptRequest, 'script'>,
+  signal: AbortSignal,
+): Promise<ScriptOutcome> {
+  const { framework, site, onResults } = request;
+  if (framework.script !== undefined) return await runScript(context, { ...request, script: framework.script }, signal);
+  const results = await dispatchTests({ ...context, onScheduled: onResults }, framework, site, signal);
+  return { results, frameworks: [framework] };
+}
+
+function quarantineNotices(results: RunResults): readonly string[] {
+  const ids = results.unconfirmedQuarantines().map(({ id }) => id);
   if (ids.length === 0) return [];
   return [
     `${nameSome(ids)} cannot run without the quarantined cases, so these could hide an error that is not reported`,
@@ -309,8 +309,8 @@ function quarantineNotices(scheduler: Scheduler): readonly string[] {
  * Reports the tests that ran last time and not now, and fails the run if it exceeds `--max-skipped`.
  * @returns whether the run can be the baseline of the next. One that exceeds the limit cannot, or repeating it would pass
  */
-function checkLostTests(run: TestRun, scheduler: Scheduler, history: SuiteHistory | null): boolean {
-  const report = scheduler.report();
+function checkLostTests(run: TestRun, results: RunResults, history: SuiteHistory | null): boolean {
+  const report = results.report();
   // The cases of a test that has not run are unknown.
   if (report.cases.some(({ verdict }) => verdict === 'notRun')) return false;
   // The history has the names with their secrets masked.
@@ -321,7 +321,7 @@ function checkLostTests(run: TestRun, scheduler: Scheduler, history: SuiteHistor
   // Another branch may have gained its tests after this one was created.
   const counted = last.branch === 'own' ? lost : { ...lost, gone: [] };
   const excess = checkSkipLimit(cases, counted, run.settings.maxSkipped ?? Infinity);
-  if (excess !== null) scheduler.fail({ pool: report.tests[0]?.pool ?? '' }, excess);
+  if (excess !== null) results.fail({ pool: report.tests[0]?.pool ?? '' }, excess);
   return excess === null;
 }
 
@@ -349,67 +349,16 @@ function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectRequest {
   };
 }
 
-function openSite(run: TestRun, given: ProjectRequest & Pick<SiteRequest, 'files' | 'cleanup'>): Promise<Site> {
+function openSite(
+  run: TestRun,
+  given: ProjectRequest & Pick<SiteRequest, 'files' | 'cleanup'>,
+): Promise<Site<CopyWorkspace>> {
   const { suite, framework, targets, job, secrets } = run;
   const { client, onEvent } = run.dependencies;
   const { project, poolBy = [], usesSerial } = run.settings;
-  const count = run.settings.workers.count ?? (framework.isOneTest && poolBy.length === 0 ? 1 : undefined);
+  const needsOne = framework.isOneTest === true && framework.script === undefined;
+  const count = run.settings.workers.count ?? (needsOne && poolBy.length === 0 ? 1 : undefined);
   const workers = { ...run.settings.workers, count };
   const request = { ...given, suite, framework, project, poolBy, usesSerial, workers, job, secrets, onEvent };
   return client === null ? openLocalSite(request, join(targets.folder, '.prepared')) : openClusterSite(client, request);
-}
-
-function schedule(
-  run: TestRun,
-  listed: readonly Test[],
-  { pools, slots }: Site,
-  given: Required<Pick<SchedulerOptions, 'history' | 'maxFailures'>>,
-): Scheduler {
-  const { settings, quarantine } = run;
-  const { onEvent } = run.dependencies;
-  const { name, startupMs, batchTests = Infinity, claimsUnits = false } = run.framework;
-  const configured = run.framework.configured?.() ?? {};
-  const sharesProcess = run.framework.sharesProcess === true || configured.sharesProcess === true;
-  // A single worker runs all tests in one process, as the framework does.
-  const isOneBatch = sharesProcess && settings.workers.count === 1 && settings.split === undefined;
-  for (const text of configured.notices ?? []) onEvent({ kind: 'notice', text });
-  const tests = applyFilters(run, listed, configured);
-  const scheduler = new Scheduler({
-    ...(given.maxFailures < Infinity && { batching: shortBatches() }),
-    ...(isOneBatch && { batching: (queue) => queue }),
-    ...settings.strategies,
-    ...(configured.forbidsRetries && { retries: 0 }),
-    ...quarantine,
-    tests,
-    pools,
-    startupMs: configured.startupMs ?? startupMs,
-    batchTests,
-    sharesProcess,
-    claimsUnits,
-    excusesBatches: false,
-    hasFinalCheck: run.framework.conclude !== undefined,
-    ...given,
-  });
-  onEvent({ kind: 'listed', framework: configured.isOneTest ? 'command' : name, tests, pools, workers: slots.length });
-  return scheduler;
-}
-
-/** A command that runs whole may contain the selected tests, so it stays. */
-function applyFilters(run: TestRun, listed: readonly Test[], configured: Configured): readonly Test[] {
-  const { isOneTest, wholeParts, filteredLater } = configured;
-  const { filter, isExcluded, quarantineFile } = run.settings;
-  const isSingle = run.framework.isOneTest ?? isOneTest;
-  const isWhole = ({ id }: Test): boolean => isSingle ?? wholeParts?.includes(id) ?? false;
-  const kept = listed.filter((test) => isSingle ?? (isWhole(test) && !isExcluded?.(test)));
-  const what = isSingle ? 'it' : nameSome(kept.map(({ id }) => id));
-  const notify = (text: string): void => {
-    if (kept.length > 0) run.dependencies.onEvent({ kind: 'notice', text });
-  };
-  if (quarantineFile !== undefined)
-    notify(`the quarantine does not apply to single cases of ${what}; skip those, or quarantine the whole command`);
-  if (filter === undefined) return listed;
-  notify(`filters do not apply to ${what}; select tests with the arguments of the command`);
-  const undecided = new Set(filteredLater);
-  const candidates = listed.filter((test) => undecided.has(test.id) && !isExcluded?.(test));
-  return [...new Set([...kept, ...filter(listed.filter((test) => !isWhole(test))), ...candidates])];
 }

@@ -1,40 +1,73 @@
 import { describe, expect, test } from 'vitest';
-import { suiteOf } from '../../layers/test-runs/run/frameworks/suite-of.ts';
-import { startHere } from '../../support/command-line/command-here.ts';
 import { needs } from '../../support/needs/needs.ts';
-import { projectFolder } from '../../support/workloads/project-folder.ts';
+import { matches } from './printed-cases.ts';
+import { meeting, packageWith, runScript } from './run-script.ts';
 import { compareWorkspace, WORKSPACE } from './workspace.ts';
 
-describe('with pnpm', needs('pnpm'), () => compareWorkspace(['pnpm', '-r', '--no-bail', 'test']));
+const SHARED = {
+  'package.json': JSON.stringify({ private: true, workspaces: ['p/*'] }),
+  'pnpm-workspace.yaml': 'packages: [p/*]\nverifyDepsBeforeRun: false',
+};
+const member = (name: string, test: string): string => JSON.stringify({ name, version: '1.0.0', scripts: { test } });
 
-describe('with Yarn', needs('yarn'), () => compareWorkspace(['yarn', 'workspaces', 'run', 'test']));
+describe('with pnpm', needs('pnpm'), () => {
+  // pnpm puts a label before each line, which hides the cases that an unknown framework prints.
+  compareWorkspace(['pnpm', '--color', '-r', '--no-bail', 'test'], matches(/CASE (?!whole)(\S+) (passed|failed)/g));
 
-test.each([
-  ['--filter', 'p/a', true],
-  ['--exclude', 'p/[bc]', false],
-])('with %s %s, a package that is not divided runs: %s', async (flag, pattern, runs) => {
-  const { path } = await projectFolder(WORKSPACE);
-  const flags = ['-C', path, '--local', '--no-history', '--workers', '1', flag, pattern];
-  const env = { PATH: process.env['PATH'] ?? '' };
-  const { stdout, stderr } = await startHere(['test', ...flags, '--', 'npm', 'test', '--workspaces'], env).ended;
-  expect(stdout).toContain(`passed: ${runs ? 3 : 2} passed`);
-  expect(stderr.includes('filters do not apply to [p/b] npm run test')).toBe(runs);
+  test('gives packages that start together to different workers', async () => {
+    const files = {
+      ...SHARED,
+      'p/a/package.json': member('a', 'node --test'),
+      'p/a/a.test.js': meeting('a'),
+      'p/b/package.json': member('b', 'node --test'),
+      'p/b/b.test.js': meeting('b'),
+    };
+    const run = await runScript(files, 'pnpm -r --workspace-concurrency=2 test');
+    expect(run.cases, run.printed).toEqual(['[p/a] a.test.js#a passed', '[p/b] b.test.js#b passed']);
+  });
+
+  test('leaves the output of a framework to the script that reads it', async () => {
+    const files = {
+      ...SHARED,
+      'p/a/package.json': member('a', '! node --test | grep deprecated'),
+      'p/a/a.test.js': `console.log('deprecated')`,
+      'p/b/package.json': member('b', 'true'),
+    };
+    expect((await runScript(files, 'pnpm -r test')).code).toBe(1);
+  });
 });
 
-test('begins ids with the folder, and with the command if it has several', async () => {
-  const manifest = (script: string): string => JSON.stringify({ scripts: { test: script } });
-  const project = {
-    'package.json': JSON.stringify({ workspaces: ['packages/*'] }),
-    'packages/a/package.json': manifest('node --test t.js'),
-    'packages/a/t.js': '',
-    'packages/b/package.json': manifest('ava x && ava y'),
-    'packages/c/package.json': manifest('sh t'),
+describe('with Yarn', needs('yarn'), () => {
+  compareWorkspace(['yarn', 'workspaces', 'run', 'test']);
+
+  test('finds a framework whose script replaces NODE_OPTIONS', async () => {
+    const files = {
+      ...packageWith('NODE_OPTIONS=--no-warnings node --test'),
+      'a.test.js': meeting('a'),
+      'b.test.js': meeting('b'),
+    };
+    const run = await runScript(files, 'yarn test');
+    expect(run.cases, run.printed).toEqual(['a.test.js#a passed', 'b.test.js#b passed']);
+  });
+});
+
+test('filters select among the divided tests, and say that the others run', async () => {
+  const run = await runScript(WORKSPACE, 'npm test --workspaces', ['--filter', 'p/a']);
+  expect(run.printed).toContain('passed: 3 passed');
+  expect(run.printed).toContain('filters do not apply to the tests that are not divided');
+});
+
+test('begins ids with the folder, and with the command if the folder has had another', async () => {
+  const files = {
+    ...SHARED,
+    'p/a/package.json': member('a', 'node --test x.js && node --test y.js && node --test y.js'),
+    'p/a/x.js': `require('node:test')('x')`,
+    'p/a/y.js': `require('node:test')('y')`,
   };
-  const tests = await (await suiteOf(project, ['npm', 'test', '--workspaces'])).list();
-  expect(tests.map(({ id }) => id)).toEqual([
-    '[packages/a] t.js',
-    '[packages/b: ava x] ava x',
-    '[packages/b: ava y] ava y',
-    '[packages/c] npm run test',
+  const { report } = await runScript(files, 'npm test --workspaces');
+  expect(report.cases.map(({ test, file }) => `${test} in ${file}`)).toEqual([
+    '[p/a] x.js in p/a/x.js',
+    '[p/a: node --test y.js] y.js in p/a/y.js',
+    '[p/a: node --test y.js (2)] y.js in p/a/y.js',
   ]);
 });

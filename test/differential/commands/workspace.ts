@@ -23,13 +23,14 @@ export const WORKSPACE = {
   'p/c/a.test.js': nodeTests({ planted: 'false', folder: `process.cwd().endsWith('/p/c')` }),
 };
 
-export function compareWorkspace(command: readonly string[]): void {
+/** @param read the cases that the reports must have; by default, all that were printed */
+export function compareWorkspace(command: readonly string[], read = PRINTED.read): void {
   compareWithFramework(`${command.join(' ')} in a workspace`, {
     files: WORKSPACE,
     command,
     flags: ['--retries', '0'],
     ends: 'failed',
-    reference: PRINTED,
+    reference: { read },
     nameOf: onlyPrinted,
   });
 }

@@ -1,4 +1,3 @@
-import assert from 'node:assert';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import type { Detect, Step, StepResult } from '../../../layers/test-runs/run/frameworks/common/framework.ts';
@@ -17,8 +16,6 @@ export async function openSuite(detect: Detect, command: string, root: string) {
     const { status, stdout } = spawnSync('sh', ['-s'], { input, encoding: 'utf8' });
     return { exitCode: status, output: stdout, folder: path, root };
   };
-  const built = await execute(framework.build ?? { script: '' });
-  assert.equal(built.exitCode, 0, built.output);
   const tests = await framework.readList(await execute(framework.list));
   const run = async (ids: RegExp) => {
     const batch = tests.filter(({ id }) => ids.test(id));

@@ -73,7 +73,7 @@ const SEPARATE = [
   'testRemarksLength', 'testRunCaseEntries', 'testJunitBytes', 'testJunitCases',
   'testReturnedFiles', 'testReturnedBytes', 'testMaskedFileBytes', 'testIgnoredBytes', 'testIgnoredFiles',
   'testAllIgnoredBytes', 'testGitBytes', 'testGitContentBytes',
-  'testLauncherAnswerMs', 'testDependenciesTtlMs', 'testCachedProjects',
+  'testStarts', 'testLauncherAnswerMs', 'testDependenciesTtlMs', 'testCachedProjects',
   'testFileBytes', 'testApkEntryBytes', 'testHistoryBytes', 'testHistorySamples', 'testHistoryBranches', 'testHistoryTtlMs',
   'secretNameLength', 'secretBytes', 'jobSecrets', 'contentNameLength', 'namesAtOnce', 'contentParts',
   'residentCacheBytes', 'residentCacheTtlMs', 'cacheHardLinks',

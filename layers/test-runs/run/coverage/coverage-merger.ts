@@ -1,5 +1,5 @@
 import { open, readdir } from 'node:fs/promises';
-import { join, normalize } from 'node:path';
+import { isAbsolute, join, normalize } from 'node:path';
 import { errorMessage } from '../../../../src/base/errors.ts';
 import type { StepResult } from '../frameworks/common/framework.ts';
 import { nameSome } from '../results/describe-case.ts';
@@ -21,20 +21,23 @@ export class CoverageMerger {
   readonly #go = new GoProfile();
   readonly #problems: string[] = [];
 
-  /** Calls may overlap: each file is read to its end first, and then merged in one step. */
-  async add({ folder, root }: StepResult): Promise<void> {
+  /**
+   * Calls may overlap: each file is read to its end first, and then merged in one step.
+   * @param subfolder where the step has run, relative to the folder of the user's command
+   */
+  async add({ folder, root }: StepResult, subfolder = '.'): Promise<void> {
     for (const entry of await readdir(folder, { withFileTypes: true }).catch(() => [])) {
       if (!entry.isFile() || !entry.name.startsWith('coverage')) continue;
-      await this.#addFile(join(folder, entry.name), root).catch(({ message }: Error) => {
+      await this.#addFile(join(folder, entry.name), root, subfolder).catch(({ message }: Error) => {
         this.#problems.push(`${entry.name}: ${message}`);
       });
     }
   }
 
   /** Takes what a tool has merged itself instead of our sums, for the source files that it names. */
-  async replace(merged: StepResult): Promise<void> {
+  async replace(merged: StepResult, subfolder = '.'): Promise<void> {
     const own = new CoverageMerger();
-    await own.add(merged);
+    await own.add(merged, subfolder);
     for (const [path, file] of own.#lines) {
       // Branch counts that were inexact across batches stay inexact in the report that c8 has merged.
       file.hasExactBranches &&= this.#lines.get(path)?.hasExactBranches ?? true;
@@ -65,21 +68,22 @@ export class CoverageMerger {
     return [{ kind: 'notice', text }];
   }
 
-  async #addFile(path: string, root: string): Promise<void> {
+  async #addFile(path: string, root: string, subfolder: string): Promise<void> {
     await using file = await open(path);
     const { buffer, bytesRead } = await file.read(Buffer.alloc(BEGINNING_BYTES), { position: 0 });
     const beginning = buffer.toString('utf8', 0, bytesRead).trimStart();
     if (beginning.startsWith('mode: ')) await this.#go.add(file.readLines(), root);
-    else if (beginning.startsWith('<')) this.#merge(await readXmlCoverage(path), root);
-    else if (/^(?:TN|SF):/m.test(beginning)) this.#merge(await readLcov(file.readLines()), root);
+    else if (beginning.startsWith('<')) this.#merge(await readXmlCoverage(path), root, subfolder);
+    else if (/^(?:TN|SF):/m.test(beginning)) this.#merge(await readLcov(file.readLines()), root, subfolder);
     else if (beginning !== '') throw new Error('it is not LCOV, Cobertura, JaCoCo XML or a Go coverage profile');
   }
 
-  #merge(coverage: LineCoverage, root: string): void {
+  #merge(coverage: LineCoverage, root: string, subfolder: string): void {
     const prefix = join(root, '/');
     for (const [written, file] of coverage) {
       const path = normalize(written);
-      fileIn(this.#lines, path.startsWith(prefix) ? path.slice(prefix.length) : path).merge(file);
+      const own = path.startsWith(prefix) ? path.slice(prefix.length) : path;
+      fileIn(this.#lines, isAbsolute(own) ? own : join(subfolder, own)).merge(file);
     }
   }
 }

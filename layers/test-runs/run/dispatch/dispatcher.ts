@@ -17,7 +17,7 @@ import { TestList } from './test-list.ts';
 const MAX_TRIES = 5;
 const RETRY_DELAY_MS = 1000;
 /** How long workers may take at the end to return their last results. A frozen machine never does. */
-const GRACE_MS = 5000;
+export const GRACE_MS = 5000;
 
 export interface DispatcherDependencies {
   readonly site: Site;
@@ -87,7 +87,7 @@ export class Dispatcher {
     );
     const served: Promise<void>[] = [];
     const serve = (slot: Slot): void => {
-      const ended = Promise.race([this.#serve(slot, String(served.length + 1)), overdue.promise]);
+      const ended = Promise.race([this.#serve(slot, slot.name ?? String(served.length + 1)), overdue.promise]);
       // A failure is thrown below.
       ended.catch(() => undefined);
       served.push(ended);
@@ -114,6 +114,7 @@ export class Dispatcher {
       throw error;
     } finally {
       this.#crew.abandon(slot);
+      if (slot === this.#dependencies.site.mainSlot) this.#crew.end();
     }
   }
 
@@ -176,20 +177,24 @@ export class Dispatcher {
 
   async *#workFor(scheduler: Scheduler, { slot, worker, turn }: OpenWorker): AsyncGenerator<Batch | 'check', void> {
     const crew = this.#crew;
+    const { site, steps } = this.#dependencies;
+    const mayCheck = (site.mainSlot ?? slot) === slot;
     while (!crew.signal.aborted) {
       const changed = crew.nextChange();
       const batch = scheduler.next(worker, this.#dependencies.now(), crew.startingBeside(slot));
       if (batch !== null) {
         yield batch;
       } else if (scheduler.open() > 0) {
-        if (turn.isSpare(scheduler)) return;
+        if (slot !== site.mainSlot && turn.isSpare(scheduler)) return;
         crew.noteIdle(worker);
         if (crew.signal.aborted || (await this.#batches.takeOver(scheduler, worker))) continue;
         // A batch becomes late without any event, so an idle worker also looks at the others from time to time.
         await withTimeout(changed, TAKE_OVER_CHECK_MS);
       } else if (crew.isChecking() || (crew.isListing() && scheduler.conclusion() !== 'failed')) {
         await changed;
-      } else if (scheduler.needsCheck() || this.#dependencies.steps.awaitsReport()) {
+      } else if (!mayCheck && scheduler.needsCheck() && steps.hasCheck()) {
+        return;
+      } else if (scheduler.needsCheck() || steps.awaitsReport()) {
         crew.enter(slot, 'checking');
         yield 'check';
       } else {

@@ -59,8 +59,9 @@ export class RunningStep implements AsyncDisposable {
       this.#select = select;
       this.#waits.resolve(null);
     };
+    const pauseLimits = (isPaused: boolean): void => this.#limit(isPaused || signal.aborted ? {} : options);
     this.ended = workspace
-      .run(step, folder, { signal, onOutput, ...(options.mayWait && { onWaiting }) })
+      .run(step, folder, { signal, onOutput, pauseLimits, ...(options.mayWait && { onWaiting }) })
       .then((ran) => ({ ...ran, ...this.#exceeded, output: workspace.mask(ran.output) }));
   }
 

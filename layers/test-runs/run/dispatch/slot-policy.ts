@@ -1,5 +1,6 @@
+import { abortable } from '../../../../src/async/wait.ts';
 import type { Scheduler, Worker } from '../../../../src/testing/scheduler.ts';
-import type { Slot, Workspace } from '../workers/workspace.ts';
+import type { Site, Slot, Workspace } from '../workers/workspace.ts';
 import type { Crew } from './crew.ts';
 import type { Steps } from './steps.ts';
 
@@ -24,10 +25,22 @@ export interface Turn extends Disposable {
   isSpare(scheduler: Scheduler): boolean;
 }
 
-/** The slots are known from the start, and each worker stays for as long as the run may need it. */
-export function fixedSlots({ crew, steps }: { readonly crew: Crew; readonly steps: Steps }): SlotPolicy {
+interface Dependencies {
+  readonly site: Site;
+  readonly crew: Crew;
+  readonly steps: Steps;
+}
+
+/** The site decides which slots there are, and each worker stays for as long as the run may need it. */
+export function fixedSlots({ site, crew, steps }: Dependencies): SlotPolicy {
   return {
-    findSlots: async () => undefined,
+    async findSlots(onSlot) {
+      const added = (site.laterSlots ?? []).map(async (later) => {
+        // The run may end without them.
+        for (const slot of await abortable(later, crew.signal).catch(() => [])) onSlot(slot);
+      });
+      await Promise.all(added);
+    },
     update: () => undefined,
     beginTurn: (workspace, worker) => ({
       async setUp() {

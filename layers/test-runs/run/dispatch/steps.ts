@@ -10,7 +10,7 @@ import { APP_REFUSED, DEVICE_LOST, type Framework, type Step } from '../framewor
 import { listedMaxFailures, listedUnits, unexplainedExit } from '../frameworks/common/plugin-events.ts';
 import { NOT_STARTED } from '../frameworks/common/step-files.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
-import { clipOutput, nameSome, withRelativePaths } from '../results/describe-case.ts';
+import { clipOutput, lastLine, nameSome, withRelativePaths } from '../results/describe-case.ts';
 import { StepFailed, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import { FinalParts } from './final-parts.ts';
 import type { Remarks } from './remarks.ts';
@@ -23,6 +23,7 @@ const SKIP_OUTPUT_LENGTH = 512;
 
 export interface StepsOptions extends StepLimits {
   readonly secrets: Pick<RunSecrets, 'streamMask'>;
+  readonly coverage: Pick<CoverageMerger, 'add' | 'replace'>;
   /** A command that each worker runs first. */
   readonly setup: string | undefined;
   /** The kind of device that each worker has. */
@@ -57,7 +58,6 @@ export class DeviceLost extends WorkerLost {
 /** Runs the steps of a framework on workers, and reads what they report. All methods throw WorkerLost. */
 export class Steps {
   readonly #framework: Framework;
-  readonly #coverage: CoverageMerger;
   readonly #options: StepsOptions;
   readonly #finalParts = new FinalParts();
   readonly #ports = new ReservedPorts();
@@ -66,9 +66,8 @@ export class Steps {
   #listed: { readonly exitCode: number | null; readonly units: ReadonlySet<string> } | null = null;
   #maxFailures = Infinity;
 
-  constructor(framework: Framework, coverage: CoverageMerger, options: StepsOptions) {
+  constructor(framework: Framework, options: StepsOptions) {
     this.#framework = framework;
-    this.#coverage = coverage;
     this.#options = options;
   }
 
@@ -214,7 +213,7 @@ export class Steps {
     const { exitCode, output, timeout } = ran;
     signal.throwIfAborted();
     if (step.writesReports) await this.#options.files?.collectReports(ran, workspace.mask);
-    await this.#coverage.replace(ran);
+    await this.#options.coverage.replace(ran);
     if (exitCode === 0) return null;
     return timeout === null
       ? output.trim() || `the final check failed with exit code ${exitCode}`
@@ -253,11 +252,12 @@ export class Steps {
       onResults(masked(await this.#framework.readResults(tests, soFar), workspace, soFar.root).results),
     );
     const outcome = await this.#read(await kept(), ran, workspace);
-    const returned = await this.#options.files?.collect(ran, outcome.results, (text) => workspace.mask(text));
+    const destination = this.#framework.updatesFiles ? 'workingCopy' : 'report';
+    const returned = await this.#options.files?.collect(ran, outcome.results, workspace.mask, destination);
     this.#expectDevice(ran, (returned ?? outcome).results);
     await this.#options.remarks?.add(ran, (text) => workspace.mask(text));
     if (outcome.end !== 'stopped') {
-      await this.#coverage.add(ran);
+      await this.#options.coverage.add(ran);
       if (this.#framework.conclude !== undefined) await this.#finalParts.add(ran.folder);
     }
     return { ...outcome, ...returned };
@@ -296,10 +296,6 @@ async function untilListed(listing: RunningStep, signal: AbortSignal): Promise<E
 function expectStarted({ exitCode, output }: EndedStep): void {
   if (NOT_STARTED.includes(exitCode))
     throw new WorkerLost(`the command cannot be started: ${lastLine(output)}`, 'giveUp');
-}
-
-function lastLine(output: string): string {
-  return output.trimEnd().split('\n').at(-1) ?? '';
 }
 
 function masked({ results, error, problem, ...rest }: BatchResults, workspace: Workspace, root: string): BatchResults {

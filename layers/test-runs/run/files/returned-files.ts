@@ -22,19 +22,21 @@ export interface ReturnedFilesOptions {
   readonly root: string;
   /** The folder of the reports. */
   readonly results: string;
-  /** Where changed files go. Those that a case names always go to the report. */
-  readonly destination: 'workingCopy' | 'report';
   readonly secrets: readonly string[];
 }
 
+/** Where changed files go. Those that a case names always go to the report. */
+type Destination = 'workingCopy' | 'report';
 type Collected = Pick<BatchOutcome, 'results' | 'attachments'>;
 type Mask = Workspace['mask'];
 
 interface Wanted {
   /** Absolute paths on the worker. */
   readonly named: ReadonlySet<string>;
-  /** Paths in the project. These files may update the working copy. */
+  /** Paths in the project. */
   readonly changed: readonly string[];
+  /** Absent: the report. */
+  readonly destination?: Destination;
   /** Where they go in the folder of the reports. */
   readonly folder: string;
 }
@@ -42,7 +44,7 @@ interface Wanted {
 /** Brings back the files that batches create or change. */
 export class ReturnedFiles {
   readonly #options: ReturnedFilesOptions;
-  readonly #updates: Updates | null;
+  readonly #updates: Updates;
   readonly #cut: string[] = [];
   readonly #missing: string[] = [];
   readonly #unmasked: string[] = [];
@@ -55,11 +57,16 @@ export class ReturnedFiles {
 
   constructor(options: ReturnedFilesOptions) {
     this.#options = options;
-    this.#updates = options.destination === 'workingCopy' ? new Updates(options.root) : null;
+    this.#updates = new Updates(options.root);
   }
 
   /** Call it before the next step of that worker. @returns the results with paths in the folder of the reports */
-  async collect(ran: FinishedStep, results: Collected['results'], mask: Mask): Promise<Collected> {
+  async collect(
+    ran: FinishedStep,
+    results: Collected['results'],
+    mask: Mask,
+    destination: Destination,
+  ): Promise<Collected> {
     const { files } = ran;
     if (files === undefined) return { results };
     const cases = [...results.values()].flatMap((result) => result.cases);
@@ -67,10 +74,11 @@ export class ReturnedFiles {
     // When the limits are near, the files of failures matter most.
     const ordered = cases.toSorted((a, b) => Number(b.status === 'failed') - Number(a.status === 'failed'));
     const named = new Set(ordered.flatMap(({ attachments = [] }) => attachments.map(locate)));
-    const changed = files.written.filter((path) => !CACHE.test(path));
-    for (const path of files.deleted) if (!CACHE.test(path)) this.#updates?.noteDeleted(mask(path));
+    const changed = files.written.filter((path) => !isCache(path));
+    const deleted = destination === 'workingCopy' ? files.deleted : [];
+    for (const path of deleted) if (!isCache(path)) this.#updates.noteDeleted(mask(path));
     if (named.size + changed.length === 0) return { results };
-    const stored = await this.#store(ran, files, { named, changed, folder: this.#nextFolder() }, mask);
+    const stored = await this.#store(ran, files, { named, changed, destination, folder: this.#nextFolder() }, mask);
     const relocated = ({ attachments, ...one }: CaseResult): CaseResult => {
       const kept = (attachments ?? []).flatMap((attachment) => {
         const path = stored.get(locate(attachment));
@@ -100,7 +108,7 @@ export class ReturnedFiles {
   async collectReports(ran: FinishedStep, mask: Mask): Promise<void> {
     const { files } = ran;
     if (files === undefined) return;
-    const written = files.written.filter((path) => !CACHE.test(path) && !RAW_COVERAGE.test(path));
+    const written = files.written.filter((path) => !isCache(path) && !RAW_COVERAGE.test(path));
     const named = new Set(written.map((path) => posix.join(files.project, path)));
     const stored = await this.#store(ran, files, { named, changed: [], folder: REPORT_FILES.ofFramework }, mask);
     const tops = new Set(stored.values().map((path) => path.split('/', 2).join('/')));
@@ -124,7 +132,7 @@ export class ReturnedFiles {
         this.#options.secrets.length > 0 ? this.#unmasked : [],
     };
     return [
-      ...((await this.#updates?.write()) ?? []),
+      ...(await this.#updates.write()),
       ...this.#reportNotices,
       ...Object.entries(notices).flatMap(([text, paths]) => (paths.length > 0 ? [`${text}: ${nameSome(paths)}`] : [])),
     ];
@@ -138,7 +146,7 @@ export class ReturnedFiles {
   async #store(
     ran: FinishedStep,
     files: StepFiles,
-    { named, changed, folder }: Wanted,
+    { named, changed, destination, folder }: Wanted,
     mask: Mask,
   ): Promise<ReadonlyMap<string, string>> {
     await using temporary = await mkdtempDisposable(join(tmpdir(), 'quorate-files-'));
@@ -152,11 +160,11 @@ export class ReturnedFiles {
       const size = isInProject ? (listed?.kind === 'file' ? listed.size : null) : await sizeOf(source);
       if (size !== null && this.#take(size)) wanted.push({ remote, path, source, isInProject });
       else if (size !== null) this.#cut.push(mask(path));
-      else if (named.has(remote) || this.#updates !== null) this.#missing.push(mask(path));
+      else if (named.has(remote) || destination === 'workingCopy') this.#missing.push(mask(path));
     }
     const inProject = wanted.filter(({ isInProject }) => isInProject).map(({ path }) => path);
     await files.fetch(inProject, fetched);
-    const updated = new Set(this.#updates === null ? [] : changed).intersection(new Set(inProject));
+    const updated = new Set(destination === 'workingCopy' ? changed : []).intersection(new Set(inProject));
     await files.fetchOriginals([...updated], originals);
     const stored = new Map<string, string>();
     for (const { remote, path, source, isInProject } of wanted) {
@@ -171,10 +179,10 @@ export class ReturnedFiles {
       if (content === 'binary') this.#unmasked.push(mask(path));
       stored.set(remote, inResults);
       if (!isInProject || !updated.has(path)) continue;
-      if (content === 'masked' || mask(path) !== path) this.#updates?.refuse(mask(path), 'they contain a secret');
-      else if (ran.exitCode === null) this.#updates?.refuse(path, 'their batch was stopped');
+      if (content === 'masked' || mask(path) !== path) this.#updates.refuse(mask(path), 'they contain a secret');
+      else if (ran.exitCode === null) this.#updates.refuse(path, 'their batch was stopped');
       else
-        await this.#updates?.add({
+        await this.#updates.add({
           path,
           source: target,
           original: join(originals, path),
@@ -190,6 +198,10 @@ export class ReturnedFiles {
     this.#room.bytes -= size;
     return true;
   }
+}
+
+export function isCache(path: string): boolean {
+  return CACHE.test(path);
 }
 
 async function sizeOf(path: string): Promise<number | null> {

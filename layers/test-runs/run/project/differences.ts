@@ -26,11 +26,6 @@ export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonl
   const original = root !== '/' && namedIn(scripts)({ source: root }) ? [root] : [];
   const everywhere = [
     ...above,
-    ...about(
-      request.framework.unknownSteps ?? [],
-      (list) =>
-        `${list} runs once before the workers start, so they lack any service that it starts; use --setup for that`,
-    ),
     ...about(original, (path) => `a command names ${path}, of which workers have only copies; use relative paths`),
     ...(request.framework.name === 'command' ? [] : commandNotices(command)),
   ];

@@ -75,7 +75,6 @@ export interface ProjectRequest extends ProjectLocation {
   readonly framework: {
     readonly name: string;
     readonly installed?: readonly string[];
-    readonly unknownSteps?: readonly string[];
     readonly launchers?: readonly Launcher[];
   };
   /** The folder of the reports, which is not copied. */
@@ -274,7 +273,7 @@ async function exportsFor(
   if (launched.kind === 'prepared') lines.push(launched.use);
   else if (launched.kind === 'here')
     lines.push(launched.use(copiedFolders([launched.path], folder, findCopy) ?? quote(launched.path)));
-  if (uses(framework, 'python') && !isActivated && (site === 'local' || workers.prepare === undefined)) {
+  if (mayUse(framework, 'python') && !isActivated && (site === 'local' || workers.prepare === undefined)) {
     // A Python that is not copied would import an editable installation from the original folder.
     const editable = (await importPathsOf(command, folder, env)).filter(
       (path) => !/\/lib\/python[\d.]*(?:\/|\.zip$|$)/.test(path),

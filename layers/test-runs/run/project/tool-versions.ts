@@ -26,7 +26,8 @@ export class ToolVersions {
 
   constructor(request: VersionRequest) {
     const { folder: cwd, command, framework, files, env } = request;
-    const tool = TOOLS.find(({ language }) => uses(framework, language));
+    const isOfPackage = /^(?:p?npm|yarn)$/.test(command[0] ?? '');
+    const tool = TOOLS.find(({ language }) => uses(framework, language) || (isOfPackage && language === 'node'));
     const isPython = tool?.program === 'python';
     // A virtual environment that is copied insists on its version.
     this.#tool = isPython && files.corrections.environments.length > 0 ? undefined : tool;

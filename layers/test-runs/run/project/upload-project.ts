@@ -20,10 +20,9 @@ const FILES_PER_EVENT = 256;
 const PYC = { flags: 4, time: 8, size: 12, end: 16 };
 
 type Entries = readonly ScannedEntry[];
-type UploadRequest = WorkFolderRequest & { readonly framework: { readonly build?: object } };
 
 /** Uploads what the cluster lacks of a work folder. @returns the digest of its root */
-export async function uploadProject(client: QuorateClient, request: UploadRequest): Promise<string> {
+export async function uploadProject(client: QuorateClient, request: WorkFolderRequest): Promise<string> {
   const { files, env, signal, onEvent } = request;
   const cache = await DigestCache.open({ env, use: 'test', folder: files.root, now: Date.now() });
   await using scratch = await mkdtempDisposable(join(tmpdir(), 'quorate-upload-'));
@@ -52,10 +51,9 @@ export async function uploadProject(client: QuorateClient, request: UploadReques
  * Copies of the valid bytecode of installed packages, with the time that their sources have in a job. A job before the
  * workers could change a source, which would then get that time again. Bytecode from pytest names the user's folder.
  */
-export async function listBytecode(request: UploadRequest, listed: Entries, scratch: string): Promise<Entries> {
-  const { files, env, workers, framework } = request;
-  if (workers.prepare !== undefined || framework.build !== undefined || files.corrections.environments.length === 0)
-    return [];
+export async function listBytecode(request: WorkFolderRequest, listed: Entries, scratch: string): Promise<Entries> {
+  const { files, env, workers } = request;
+  if (workers.prepare !== undefined || files.corrections.environments.length === 0) return [];
   const store = await DependencyStore.open(`${files.root}\0bytecode`, env, scratch);
   const paths = new Set(listed.map(({ path }) => path));
   const copies = listed.flatMap((entry) => {

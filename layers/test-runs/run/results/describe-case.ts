@@ -129,3 +129,7 @@ export function nameSome(paths: Iterable<string>): string {
   const more = all.length > PATHS_NAMED ? ` and ${all.length - PATHS_NAMED} more` : '';
   return all.slice(0, PATHS_NAMED).join(', ') + more;
 }
+
+export function lastLine(output: string): string {
+  return output.trimEnd().split('\n').at(-1) ?? '';
+}

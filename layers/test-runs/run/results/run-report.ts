@@ -39,11 +39,14 @@ export type TestRunEvent =
   | { readonly kind: 'recording'; readonly run: string }
   /** Progress of the upload: first the files that were read, then the blobs that the cluster lacked. */
   | { readonly kind: 'uploading'; readonly phase: 'read' | 'sent'; readonly done: number; readonly total: number }
-  /** `job` is null in a local run. */
-  | { readonly kind: 'stepStarted'; readonly step: BuildStep; readonly job: string | null }
+  /** The script of `--prepare` begins. `job` is null in a local run. */
+  | { readonly kind: 'preparing'; readonly job: string | null }
   /** A job of the run does not start. Each reason is reported once. */
   | { readonly kind: 'waiting'; readonly notice: WaitNotice }
-  /** Each pool runs all these tests. `workers` is the most that the run uses, in all pools together. */
+  /**
+   * Each pool runs all these tests. `workers` is the most that the run uses, in all pools together. A script is listed as
+   * one command, and each framework that it starts is listed later.
+   */
   | {
       readonly kind: 'listed';
       readonly framework: string;
@@ -88,9 +91,6 @@ export type CoverageEvent =
   | { readonly kind: 'coverageFailed'; readonly reason: string }
   /** One problem for each file that could not be read. */
   | { readonly kind: 'coverageIncomplete'; readonly problems: readonly string[] };
-
-/** The steps that run once before the workers start. */
-export type BuildStep = 'preparing' | 'running the commands before the tests';
 
 /** It must not throw. */
 export type TestRunListener = (event: TestRunEvent) => void;

@@ -8,7 +8,7 @@ export interface Settings {
   readonly strategies: Partial<Strategies>;
   /** Selects the tests to run. @throws UsageError if the listing lacks the property that it selects by */
   readonly filter?: (tests: readonly Test[]) => readonly Test[];
-  /** Whether `--exclude` names it. Only that leaves out a part of the command that runs whole. */
+  /** Whether `--exclude` names it. */
   readonly isExcluded?: (test: Test) => boolean;
   readonly patterns?: TestPatterns;
   /** The filters of a Marathonfile as JSON. The history compares only runs with equal filters. */

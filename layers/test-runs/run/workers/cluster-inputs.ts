@@ -14,16 +14,15 @@ import { sendMissing } from '../../../../node/client/upload-folder.ts';
 import type { Step } from '../frameworks/common/framework.ts';
 import { dividePreparation } from '../project/preparation.ts';
 import { relocationOf } from '../project/relocate.ts';
-import type { BuildStep } from '../results/run-report.ts';
 import type { Preparation } from '../settings/settings.ts';
 import { KEPT, scriptInJob } from './job-layout.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
-import { cacheSuffix, submitWithCache, toolCache, USE_GO_MODULES } from './tool-caches.ts';
+import { cacheSuffix, submitWithCache, toolCache } from './tool-caches.ts';
 import { StepFailed, WorkerLost } from './workspace.ts';
 
 export type JobTemplate = Omit<JobSpec, 'command'>;
 
-/** The end of the log that is shown when preparing or compiling fails. */
+/** The end of the log that is shown when preparing fails. */
 const SHOWN_LINES = 200;
 
 /** For the files that a set of workers starts with. Trees are given by their root digests. */
@@ -33,20 +32,17 @@ interface InputsRequest extends SiteRequest {
   readonly template: JobTemplate;
 }
 
-/** The project after `--prepare` and the framework's build, on the machines of these jobs. */
+/** The project after `--prepare`, on the machines of these jobs. */
 export async function prepareInputs(request: InputsRequest): Promise<string> {
-  const { framework, workers, sources } = request;
-  const prepared = workers.prepare === undefined ? sources : await runPreparation(request, workers.prepare);
-  if (framework.build === undefined) return prepared;
-  const step = { ...framework.build, script: `${USE_GO_MODULES}\n${framework.build.script}` };
-  return runJob(request, 'running the commands before the tests', step, prepared);
+  const { workers, sources } = request;
+  return workers.prepare === undefined ? sources : await runPreparation(request, workers.prepare);
 }
 
 /** Only the files that installing dependencies has added are cached, so that they can be combined with newer sources. */
 async function runPreparation(request: InputsRequest, preparation: Preparation): Promise<string> {
   const { client, sources, template, files, signal } = request;
   const prepare = (script: string, from: string): Promise<string> =>
-    runJob(request, 'preparing', preparingStep(script, files), from);
+    runJob(request, preparingStep(script, files), from);
   // Installing into an uploaded environment also changes and removes files.
   if (files.corrections.environments.length > 0) return prepare(preparation.script, sources);
   const parts = dividePreparation(preparation.script, files);
@@ -74,11 +70,11 @@ function preparingStep(script: string, { afterPreparing }: SiteRequest['files'])
   return { script: afterPreparing === '' ? script : `(eval ${quote(script)}) || exit\n${afterPreparing}` };
 }
 
-async function runJob(request: InputsRequest, what: BuildStep, step: Step, rootDigest: string): Promise<string> {
+async function runJob(request: InputsRequest, step: Step, rootDigest: string): Promise<string> {
   const { client, template, signal, onEvent, suite, files } = request;
   const spec = {
     ...template,
-    name: `${what} ${suite}`,
+    name: `preparing ${suite}`,
     command: ['sh', '-s'],
     outputs: KEPT,
     caches: [toolCache(request, template)],
@@ -89,13 +85,13 @@ async function runJob(request: InputsRequest, what: BuildStep, step: Step, rootD
   const { id } = await submitWithCache({ ...spec, stdin }, (one) =>
     retryRequest(() => client.jobs.submit(one, { idempotencyKey, signal }), signal),
   );
-  onEvent({ kind: 'stepStarted', step: what, job: id });
+  onEvent({ kind: 'preparing', job: id });
   const job = await retryRequest(() => client.jobs.wait(id, { signal }), signal);
   const result = job.attempts.at(-1)?.outputs?.rootDigest;
   if (job.state === 'succeeded' && result !== undefined) return result;
-  if (job.state !== 'failed') throw new WorkerLost(`the job for ${what} ended as ${describeEnd(job)}`);
+  if (job.state !== 'failed') throw new WorkerLost(`the job for preparing ended as ${describeEnd(job)}`);
   const lines = await Array.fromAsync(logLines(client.jobs.logs(id, { tail: SHOWN_LINES, signal })));
-  throw new StepFailed(`${what} ${describeEnd(job)}`, lines.flat().join('\n'));
+  throw new StepFailed(`preparing ${describeEnd(job)}`, lines.flat().join('\n'));
 }
 
 /**

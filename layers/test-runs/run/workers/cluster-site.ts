@@ -17,6 +17,7 @@ import { inheritedFrom } from '../project/enclosing-job.ts';
 import { ToolVersions } from '../project/tool-versions.ts';
 import { uploadProject } from '../project/upload-project.ts';
 import { type JobTemplate, prepareInputs } from './cluster-inputs.ts';
+import type { CopyWorkspace } from './copy-workspace.ts';
 import { type Inspect, jobWorkspace } from './job-workspace.ts';
 import {
   addableMachines,
@@ -34,7 +35,7 @@ import { SharedDevices } from './shared-devices.ts';
 import type { SiteRequest } from './site-request.ts';
 import { submitWithCache, toolCache } from './tool-caches.ts';
 import { servicesOfWorkers, throwWithLog } from './worker-services.ts';
-import { type Site, type Slot, throwAsLoss, WorkerLost, type Workspace } from './workspace.ts';
+import { type Site, type Slot, throwAsLoss, WorkerLost } from './workspace.ts';
 
 const QUEUE_TIMEOUT = '30m';
 /** The outputs of these jobs are large, and useless after their run. */
@@ -44,7 +45,7 @@ const END_MS = 300;
 const DEVICE_CHECK_MS = 2000;
 
 /** Runs tests in the jobs of one group. Each worker is a job that holds its resources and its files for many batches. */
-export async function openClusterSite(client: QuorateClient, request: SiteRequest): Promise<Site> {
+export async function openClusterSite(client: QuorateClient, request: SiteRequest): Promise<Site<CopyWorkspace>> {
   const { suite, project, framework, workers, poolBy, usesSerial, cleanup, signal, onEvent } = request;
   const common = { ...templateOf(request), ...(await awaitedHere(client, request.env)) };
   const services = servicesOfWorkers(common, workers);
@@ -79,7 +80,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const openSet = async (
     { pool, constraints, workers: length }: WorkerSet,
     set: number,
-  ): Promise<Omit<Site, 'pools'>> => {
+  ): Promise<Omit<Site<CopyWorkspace>, 'pools'>> => {
     const envOf = (at: number): JobTemplate['env'] => ({
       ...common.env,
       ...(services.services && { QUORATE_TEST_OWN_SERVICES: '1' }),
@@ -110,13 +111,13 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
         pool: pool ?? poolOf(framework.device ? device : { ...(await runnerOf(runner))?.labels, ...device }, poolBy),
       };
     };
-    const attach = async (job: JobView, stop: AbortSignal): Promise<Workspace> => {
+    const attach = async (job: JobView, stop: AbortSignal): Promise<CopyWorkspace> => {
       if (!isFinalView(job)) return await jobWorkspace(client, job, request, inspect, stop);
       const next = job.state === 'lost' ? 'replace' : 'giveUp';
       throw new WorkerLost(`the job ${job.id} ended as ${describeEnd(job)}`, next);
     };
     const first = workersIn(sets.slice(0, set));
-    const slotAt = (at: number): Slot => ({
+    const slotAt = (at: number): Slot<CopyWorkspace> => ({
       pool,
       async open(stop, onPlaced) {
         opened.begun += 1;
@@ -131,7 +132,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       },
     });
     let made = 0;
-    const growTo = (capacity: number): readonly Slot[] =>
+    const growTo = (capacity: number): readonly Slot<CopyWorkspace>[] =>
       Array.from({ length: (workers.count ?? Math.min(capacity, LIMITS.testWorkers)) - made }, () => slotAt(made++));
     const slots = growTo(length);
     if (workers.device === undefined) return { slots };

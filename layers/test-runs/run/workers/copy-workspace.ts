@@ -18,6 +18,7 @@ import {
   firstMismatch,
   forPaths,
   inGroups,
+  isInScope,
   isOpaque,
   listFolder,
   type Listing,
@@ -54,6 +55,23 @@ export interface WorkerHost extends Pick<Workspace, 'machine' | 'pool' | 'serial
 type Ended = Awaited<ReturnType<typeof supervise>>;
 type Unpacking = NonNullable<Parameters<typeof unpackTar>[1]>;
 
+/** What a workspace and its branches have in common. */
+interface Copy {
+  readonly host: WorkerHost;
+  readonly files: ProjectFiles;
+  readonly control: ControlShell;
+  /** The number of steps and branches so far. */
+  count: number;
+}
+
+/** Folders of the project, which itself is `.`. */
+export interface BranchPlace {
+  /** Where the paths in the results of steps begin. */
+  readonly folder: string;
+  /** Changes outside of it are neither reported nor undone. */
+  readonly scope: string;
+}
+
 /** Runs steps in a worker's own copy of the project, and follows what they change there. */
 export class CopyWorkspace implements Workspace {
   readonly machine: string;
@@ -61,34 +79,46 @@ export class CopyWorkspace implements Workspace {
   readonly serial: string | undefined;
   readonly deviceType: string | undefined;
   readonly mask: Workspace['mask'];
+  /** The real path of the work folder. */
+  readonly work: string;
+  readonly #copy: Copy;
   readonly #host: WorkerHost;
   readonly #control: ControlShell;
   readonly #root: string;
-  readonly #files: ProjectFiles;
+  readonly #scope: string;
+  /** The folder of its last listing and its saved files: the work folder, unless it is a branch. */
+  readonly #own: string;
   /** What `reset` restores. */
   #start: Listing = new Map();
-  /** The files of `#start` that are in SAVED instead of BASE. Null: `keep` was not called. */
-  #saved: ReadonlySet<string> | null = null;
+  /** The files of `#start` that are not in BASE, and the folders in which they are saved. */
+  #saved: ReadonlyMap<string, string> = new Map();
+  #hasKept = false;
   #current: Listing = new Map();
-  #steps = 0;
+  /** The folder of the latest step. */
+  #step: string | null = null;
   /** The bytes of each file of the running step that `mirror` has copied. Null: no step is running. */
   #mirrored: Map<string, number> | null = null;
 
-  private constructor(host: WorkerHost, files: ProjectFiles) {
+  private constructor(copy: Copy, own: string, { folder, scope }: BranchPlace) {
+    const { host } = copy;
     this.machine = host.machine;
     this.pool = host.pool;
     this.serial = host.serial;
     this.deviceType = host.deviceType;
     this.mask = host.mask;
+    this.work = host.work;
+    this.#copy = copy;
     this.#host = host;
-    this.#control = host.control ?? new ControlShell((input, sink) => host.start(input, sink));
-    this.#root = posix.join(host.work, PROJECT, files.cwd);
-    this.#files = files;
+    this.#control = copy.control;
+    this.#root = posix.join(host.work, PROJECT, folder);
+    this.#scope = scope;
+    this.#own = own;
   }
 
   /** @param fill a script that completes the layout @throws WorkerLost */
   static async open(host: WorkerHost, files: ProjectFiles, fill: string, signal: AbortSignal): Promise<CopyWorkspace> {
-    const workspace = new CopyWorkspace(host, files);
+    const control = host.control ?? new ControlShell((input, sink) => host.start(input, sink));
+    const workspace = new CopyWorkspace({ host, files, control, count: 0 }, '.', { folder: files.cwd, scope: '.' });
     const script = [fill, DETECT_STAT, `[ ! -f ${ORIGIN} ] || cp ${ORIGIN} ${BASE}.${ORIGIN}`, relocationOf(files)];
     try {
       workspace.#start = await workspace.#change('copying the project', script, signal);
@@ -99,15 +129,43 @@ export class CopyWorkspace implements Workspace {
     }
   }
 
+  /**
+   * Returns a workspace with the same files, for steps that run while a step of this one waits. Its `reset` restores the
+   * files as they are now. @throws WorkerLost
+   */
+  async branch(place: BranchPlace, signal: AbortSignal): Promise<CopyWorkspace> {
+    const own = `branches/${(this.#copy.count += 1)}`;
+    const branch = new CopyWorkspace(this.#copy, own, place);
+    branch.#start = this.#start;
+    branch.#saved = this.#saved;
+    await branch.#change('listing the files', [`mkdir -p ${own}`], signal);
+    await branch.#keep(signal);
+    return branch;
+  }
+
+  /** Runs a short script in the work folder, also beside a step. @returns its output @throws WorkerLost */
+  runScript(script: string): Promise<Buffer> {
+    return this.#control.run(script);
+  }
+
+  /** The same for a script that runs for long. */
+  startScript(script: Input): Promise<Shell> {
+    return this.#host.start(script, async () => undefined);
+  }
+
   async run(step: Step, folder: string, control: StepControl): Promise<FinishedStep> {
-    const [before, number] = [this.#current, (this.#steps += 1)];
+    const before = this.#current;
+    const previous = this.#step;
+    const number = (this.#copy.count += 1);
     const own = stepFolder(number);
+    const last = `${this.#own}/listing`;
+    this.#step = own;
     const finish = (compare: string): string => `[ -d ${own}/out ] || mkdir -p ${own}/out
 ${LIST} >${own}/${LISTING}
 ${compare}
 ${TAR} -C ${own} out ${LISTING} >&3 2>/dev/null`;
     const script = `${CHANNELS}
-${number > 1 ? `rm -rf ${stepFolder(number - 1)}` : ''}
+${previous === null ? '' : `rm -rf ${previous}`}
 ${control.onWaiting ? feedSelection(`${own}/in`) : ''}
 (
 ${this.#host.scriptOf(step, number)}
@@ -115,20 +173,20 @@ ${this.#host.scriptOf(step, number)}
 _code=$?
 exec >/dev/null 2>&1
 [ ! -p ${own}/in/selection ] || kill $!
-${finish(`if cmp -s ${own}/${LISTING} listing; then echo ${UNCHANGED} >${own}/${LISTING}; else cp ${own}/${LISTING} listing; fi`)}
+${finish(`if cmp -s ${own}/${LISTING} ${last}; then echo ${UNCHANGED} >${own}/${LISTING}; else cp ${own}/${LISTING} ${last}; fi`)}
 exit "$_code"`;
     this.#mirrored = new Map();
     const ended = await this.#unpack(script, folder, resultFiles(), control).finally(() => (this.#mirrored = null));
     // A step that was stopped or killed has not sent its files.
     if (!(await this.#readListing(folder))) {
-      await this.#unpack(`${CHANNELS}\n${finish('rm -f listing')}`, folder, resultFiles());
+      await this.#unpack(`${CHANNELS}\n${finish(`rm -f ${last}`)}`, folder, resultFiles());
       if (!(await this.#readListing(folder))) throw new WorkerLost('tar could not return the results');
     }
     return { ...ended, folder, root: this.#root, files: this.#filesSince(before, own) };
   }
 
   async mirror(folder: string): ReturnType<Workspace['mirror']> {
-    const [out, mirrored] = [`${stepFolder(this.#steps)}/out`, this.#mirrored];
+    const [out, mirrored] = [`${this.#step}/out`, this.#mirrored];
     if (mirrored === null) return null;
     const grown = [...(listingOf((await this.#control.run(listFolder(out))).toString()) ?? [])]
       .filter(([path, { kind }]) => kind === 'file' && !/^(?:coverage|final)/.test(path))
@@ -146,7 +204,7 @@ exit "$_code"`;
   }
 
   async reset(signal: AbortSignal): Promise<void> {
-    const [start, current] = [this.#start, this.#current];
+    const [start, current] = [this.#inScope(this.#start), this.#inScope(this.#current)];
     const isFolder = (listing: Listing, path: string): boolean => listing.get(path)?.kind === 'directory';
     const surplus = differing(current, start).filter((path) => !(isFolder(start, path) && isFolder(current, path)));
     const lacking = differing(start, current).filter((path) => start.get(path)?.kind !== 'other');
@@ -159,7 +217,7 @@ exit "$_code"`;
       .map(([path]) => path);
     const byOrigin = Map.groupBy(
       lacking.filter((path) => !isFolder(start, path)),
-      (path) => (this.#saved?.has(path) ? SAVED : BASE),
+      (path) => this.#saved.get(path) ?? BASE,
     );
     const byMode = Map.groupBy(
       [...lacking, ...closed].filter((path) => (start.get(path)?.kind ?? 'symlink') !== 'symlink'),
@@ -172,30 +230,42 @@ exit "$_code"`;
       ...[...byOrigin].flatMap(([origin, paths]) => copying(paths, origin, PROJECT)),
       ...[...byMode].flatMap(([mode, paths]) => forPaths(`chmod ${mode}`, PROJECT, paths)),
       ...(lacking.some((path) => start.get(path)?.kind === 'symlink' || RELOCATED.test(path))
-        ? [`[ ! -f ${BASE}.${ORIGIN} ] || cp -f ${BASE}.${ORIGIN} ${ORIGIN}`, relocationOf(this.#files)]
+        ? [`[ ! -f ${BASE}.${ORIGIN} ] || cp -f ${BASE}.${ORIGIN} ${ORIGIN}`, relocationOf(this.#copy.files)]
         : [RESTORE_TIMES]),
     ];
     const after = await this.#change('restoring the project', commands, signal);
-    const mismatch = firstMismatch(start, after);
+    // Beside a branch, a server of the waiting step may go on writing.
+    const mismatch = this.#isBranch() ? undefined : firstMismatch(start, after);
     if (mismatch !== undefined) throw new WorkerLost(`${this.mask(mismatch)} could not be restored for a retry`);
     this.#start = after;
   }
 
   async claim(from: number, to: number): Promise<number> {
     if (this.#mirrored === null) return 0;
-    const folder = `${stepFolder(this.#steps)}/in`;
+    const folder = `${this.#step}/in`;
     const script = `_n=${to}; while [ $_n -ge ${from} ] && mkdir ${folder}/claim-$_n; do printf .; _n=$((_n - 1)); done`;
     // The step reports the loss of the worker.
     return (await this.#control.run(script).catch(() => '')).length;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#control.close();
+    if (!this.#isBranch()) return this.#control.close();
+    // The step that waits reports the loss of the worker.
+    this.#control.run(`rm -rf ${this.#own} ${this.#step ?? ''}`).catch(() => undefined);
+  }
+
+  #isBranch(): boolean {
+    return this.#own !== '.';
+  }
+
+  #inScope(listing: Listing): Listing {
+    return this.#scope === '.' ? listing : new Map(listing.entries().filter(([path]) => isInScope(path, this.#scope)));
   }
 
   #filesSince(before: Listing, step: string): StepFiles {
     const after = this.#current;
-    const isContent = (listing: Listing) => (path: string) => listing.get(path)?.kind !== 'directory';
+    const isContent = (listing: Listing) => (path: string) =>
+      listing.get(path)?.kind !== 'directory' && isInScope(path, this.#scope);
     return {
       project: posix.join(this.#host.work, PROJECT),
       out: posix.join(this.#host.work, step, 'out'),
@@ -209,14 +279,16 @@ exit "$_code"`;
   }
 
   async #keep(signal: AbortSignal): Promise<void> {
-    if (this.#saved !== null) return;
+    if (this.#hasKept) return;
+    this.#hasKept = true;
     const current = this.#current;
-    const paths = differing(current, this.#start).filter((path) =>
+    const paths = differing(this.#inScope(current), this.#start).filter((path) =>
       /^(?:file|symlink)$/.test(current.get(path)?.kind ?? ''),
     );
-    this.#saved = new Set(paths);
+    const saved = `${this.#own}/${SAVED}`;
+    this.#saved = new Map([...this.#saved, ...paths.map((path) => [path, saved] as const)]);
     this.#start =
-      paths.length === 0 ? current : await this.#change('saving files', copying(paths, PROJECT, SAVED), signal);
+      paths.length === 0 ? current : await this.#change('saving files', copying(paths, PROJECT, saved), signal);
   }
 
   async #fetch(from: string, paths: readonly string[], folder: string): Promise<void> {
@@ -230,7 +302,7 @@ exit "$_code"`;
 
   /** Runs commands that change the project. @returns the listing after them */
   async #change(what: string, commands: readonly string[], signal: AbortSignal): Promise<Listing> {
-    const script = ['exec 2>&1', ...commands, "printf '\\0'", `${LIST} | tee listing`].join('\n');
+    const script = ['exec 2>&1', ...commands, "printf '\\0'", `${LIST} | tee ${this.#own}/listing`].join('\n');
     const [output = '', listed = ''] = (await abortable(this.#control.run(script), signal)).toString().split('\0');
     const listing = listingOf(listed);
     if (listing !== null) return (this.#current = listing);

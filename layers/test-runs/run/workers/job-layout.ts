@@ -8,11 +8,11 @@ import { foldersNamed, SHARED_NAMES } from './listing.ts';
 import { scriptOf } from './run-step.ts';
 import { useCaches } from './tool-caches.ts';
 
-/** The work folder of a worker, and of the jobs that prepare and compile. */
+/** The work folder of a worker, and of the job that prepares. */
 
 /** The project as the worker got it, without its dependencies. No step runs there. */
 export const BASE = 'base';
-/** What `--setup` has changed in the project. */
+/** What `--setup` or a script has changed in the project. */
 export const SAVED = 'saved';
 const OUTSIDE_PROJECT = ['home', 'build'];
 /** What one job passes on to the next. */

@@ -26,7 +26,7 @@ export async function jobWorkspace(
   { files, secrets }: Pick<SiteRequest, 'files' | 'secrets'>,
   inspect: Inspect,
   signal: AbortSignal,
-): Promise<Workspace> {
+): Promise<CopyWorkspace> {
   const names = ['QUORATE_DEVICE_LABELS', 'QUORATE_TOKEN', ...(job.spec.secrets ?? [])];
   const openShell = (): Promise<ExecSession> => client.jobs.exec(job.id, { command: ['sh', '-s'] });
   const control = new ControlShell((input, sink) => startIn(openShell(), holding(input), sink));

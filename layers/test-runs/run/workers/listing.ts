@@ -73,6 +73,11 @@ export function firstMismatch(a: Listing, b: Listing): string | undefined {
   return [...differing(plain(a), plain(b)), ...differing(plain(b), plain(a))][0];
 }
 
+/** @param scope a folder of the project, which itself is `.` */
+export function isInScope(path: string, scope: string): boolean {
+  return scope === '.' || path === scope || path.startsWith(`${scope}/`);
+}
+
 /** Whether the listing says nothing about its contents. */
 export function isOpaque(path: string, listing: Listing): boolean {
   return listing.get(path)?.kind === 'directory' && OPAQUE_NAMES.includes(posix.basename(path));

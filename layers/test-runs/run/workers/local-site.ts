@@ -4,9 +4,7 @@ import { availableParallelism, hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
-import type { Step } from '../frameworks/common/framework.ts';
 import { findProjectFiles } from '../project/project-files.ts';
-import type { BuildStep } from '../results/run-report.ts';
 import type { Preparation } from '../settings/settings.ts';
 import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';
 import { scriptInWork } from './job-layout.ts';
@@ -16,25 +14,31 @@ import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { type Site, type Slot, StepFailed } from './workspace.ts';
 
 /**
- * Prepares and compiles in the folder itself, as the user's command would. Then it runs tests in copies of the project,
+ * Prepares in the folder itself, as the user would. Then it runs tests in copies of the project,
  * with the environment of the caller.
  * @param stamp a file in the folder of the reports, for the key of the last preparation
  */
-export async function openLocalSite(request: SiteRequest, stamp: string): Promise<Site> {
-  const { folder, framework, workers, cleanup, signal, onEvent } = request;
+export async function openLocalSite(request: SiteRequest, stamp: string): Promise<Site<CopyWorkspace>> {
+  const { folder, workers, cleanup, signal, onEvent } = request;
   expectNoClusterSettings(request);
   const temporary = await realpath(cleanup.adopt(await mkdtemp(join(tmpdir(), 'quorate-test-')), removeFolder));
   const length = workers.count ?? Math.max(Math.floor(availableParallelism() / (workers.cpu || 1)), 1);
   const envOf = (at: number): NodeJS.ProcessEnv => ({ ...request.env, ...workers.env, ...workerVariables(at, length) });
   const inTemporary = (path: string): string => quote(join(temporary, path));
   const build = inTemporary('build');
-  const runOnce = async (what: BuildStep, step: Step): Promise<void> => {
-    onEvent({ kind: 'stepStarted', step: what, job: null });
-    const own = what.replaceAll(' ', '-');
-    const folders = { project: quote(folder), build, in: inTemporary(`${own}/in`), out: inTemporary(`${own}/out`) };
-    const { exitCode, output } = await supervise(startShell(folder, envOf(0), scriptOf(step, folders)), { signal });
+  const runPreparation = async (script: string): Promise<void> => {
+    onEvent({ kind: 'preparing', job: null });
+    const folders = {
+      project: quote(folder),
+      build,
+      in: inTemporary('preparing/in'),
+      out: inTemporary('preparing/out'),
+    };
+    const { exitCode, output } = await supervise(startShell(folder, envOf(0), scriptOf({ script }, folders)), {
+      signal,
+    });
     signal.throwIfAborted();
-    if (exitCode !== 0) throw new StepFailed(`${what} failed with exit code ${exitCode}`, output);
+    if (exitCode !== 0) throw new StepFailed(`preparing failed with exit code ${exitCode}`, output);
   };
   const { prepare } = workers;
   const key = prepare?.cache === 'use' ? await localKey(request, prepare) : null;
@@ -42,14 +46,12 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
     prepare === undefined || (key !== null && (await readFile(stamp, 'utf8').catch(() => null)) === key);
   if (!isPrepared) {
     await rm(stamp, { force: true });
-    await runOnce('preparing', { script: prepare.script });
+    await runPreparation(prepare.script);
   }
-  if (framework.build !== undefined) await runOnce('running the commands before the tests', framework.build);
-  const isUnchanged = isPrepared && framework.build === undefined;
-  const files = isUnchanged ? request.files : await findProjectFiles(request);
+  const files = isPrepared ? request.files : await findProjectFiles(request);
   if (!isPrepared) await writeFile(stamp, (await localKey({ ...request, files }, prepare)) ?? '');
   const fill = await snapshotProject({ ...request, files }, temporary);
-  const slotOf = (at: number): Slot => ({
+  const slotOf = (at: number): Slot<CopyWorkspace> => ({
     pool: '',
     async open(stop, onPlaced) {
       onPlaced();

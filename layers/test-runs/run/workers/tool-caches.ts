@@ -15,7 +15,7 @@ export PIP_CACHE_DIR="\${PIP_CACHE_DIR:-$_cache/pip}" UV_CACHE_DIR="\${UV_CACHE_
 export GRADLE_USER_HOME="\${GRADLE_USER_HOME:-$HOME/.gradle}" MAVEN_USER_HOME="\${MAVEN_USER_HOME:-$HOME/.m2}"
 case $HOME in *' '*) ;; *) export MAVEN_OPTS="-Dmaven.repo.local=$HOME/.m2/repository $MAVEN_OPTS" ;; esac`;
 
-export const USE_GO_MODULES = `[ -d "\${GOPATH:-$HOME/go}/pkg/mod" ] || export GOMODCACHE="\${GOMODCACHE:-$QUORATE_TEST_CACHE/go-modules}"`;
+const USE_GO_MODULES = `[ -d "\${GOPATH:-$HOME/go}/pkg/mod" ] || export GOMODCACHE="\${GOMODCACHE:-$QUORATE_TEST_CACHE/go-modules}"`;
 
 const LINK_IMAGE = `for _tool in .cargo .gradle .m2; do
   for _part in "$_first_home/$_tool"/*; do [ ! -e "$_part" ] || ln -s "$_part" home/$_tool; done

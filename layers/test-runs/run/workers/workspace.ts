@@ -4,9 +4,13 @@ import type { Step, StepResult } from '../frameworks/common/framework.ts';
 import type { Listing } from './listing.ts';
 
 /** Where tests run: on this machine or on a cluster. */
-export interface Site {
+export interface Site<Opened extends Workspace = Workspace> {
   readonly pools: readonly string[];
-  readonly slots: readonly Slot[];
+  readonly slots: readonly Slot<Opened>[];
+  /** One of `slots`. Only its worker runs the final check, so it stays, and the run ends with it. */
+  readonly mainSlot?: Slot<Opened> | undefined;
+  /** Slots that may be added while the tests run. */
+  readonly laterSlots?: readonly Promise<readonly Slot<Opened>[]>[];
   /** Absent: the workers need none. */
   readonly devices?: Devices | undefined;
 }
@@ -30,11 +34,13 @@ export interface Devices {
 }
 
 /** The capacity for one worker at a time. */
-export interface Slot {
+export interface Slot<Opened extends Workspace = Workspace> {
+  /** The name of its workers in reports. Absent: its position among the slots. */
+  readonly name?: string;
   /** Null: it depends on the device that the worker gets. */
   readonly pool: string | null;
   /** @param onPlaced called when it has a machine, and will be ready soon @throws WorkerLost */
-  open(signal: AbortSignal, onPlaced: () => void): Promise<Workspace>;
+  open(signal: AbortSignal, onPlaced: () => void): Promise<Opened>;
 }
 
 /** The prepared project on one machine. It runs one step at a time. */
@@ -63,12 +69,32 @@ export interface Workspace extends AsyncDisposable {
   claim(from: number, to: number): Promise<number>;
 }
 
+/** The same workspace, with some methods replaced. */
+export function withMethods(workspace: Workspace, methods: Partial<Workspace>): Workspace {
+  const { machine, pool, serial, deviceType, mask } = workspace;
+  return {
+    machine,
+    pool,
+    serial,
+    deviceType,
+    mask,
+    run: (step, folder, control) => workspace.run(step, folder, control),
+    mirror: (folder) => workspace.mirror(folder),
+    reset: (signal) => workspace.reset(signal),
+    claim: (from, to) => workspace.claim(from, to),
+    [Symbol.asyncDispose]: () => workspace[Symbol.asyncDispose](),
+    ...methods,
+  };
+}
+
 export interface StepControl {
   /** Stops the step. What it has written so far is still returned. */
   readonly signal: AbortSignal;
   readonly onOutput?: (chunk: Uint8Array) => void;
   /** Called when the step opens the FIFO of `Framework.select`, with a function that fills it. Absent: it has none. */
   readonly onWaiting?: (select: (selection: string) => void) => void;
+  /** Turns the time limits off while the step waits for others, or starts them anew. */
+  readonly pauseLimits?: (isPaused: boolean) => void;
 }
 
 export interface FinishedStep extends StepResult {
@@ -113,7 +139,7 @@ export function throwAsLoss(error: unknown, afterRefusal: WorkerLost['next'] = '
   throw new WorkerLost(error.message, next, next === 'replace' ? {} : { cause: error });
 }
 
-/** Preparing, compiling or listing has failed because of the project. */
+/** Preparing or listing has failed because of the project. */
 export class StepFailed extends Error {
   override readonly name = 'StepFailed';
   readonly output: string;

@@ -45,7 +45,7 @@ describe('runTests', () => {
     const report = await run();
     const page = join(path, '.quorate-test/report.html');
     expect(events.filter(({ kind }) => kind !== 'testsEnded')).toMatchObject([
-      { kind: 'stepStarted', step: 'preparing', job: null },
+      { kind: 'preparing', job: null },
       { kind: 'listed', framework: 'generic', tests: [{ id: 'a.sh' }, { id: 'b.sh' }], workers: 1 },
       { kind: 'batchEnded', batch: { tests: [{ id: 'a.sh' }] }, failures: [], open: 1 },
       { kind: 'batchEnded', failures: [{ name: 'b.sh', output: 'wrong sum\n' }], open: 0 },

@@ -1,85 +1,44 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { isEnvironment } from '../../project/python-environments.ts';
-import type { Detect, Framework, FrameworkRequest } from '../common/framework.ts';
-import { findProgram, shellWords } from '../common/invocation.ts';
-import { detectCtest, expectingOwnBuilds } from '../cpp/ctest.ts';
+import { resolve } from 'node:path';
+import type { Detect, Framework, FrameworkRequest, Script } from '../common/framework.ts';
+import { findProgram } from '../common/invocation.ts';
+import { detectCtest } from '../cpp/ctest.ts';
 import { detectCoverageTool } from './coverage-tool.ts';
-import { compositeFramework } from './composite.ts';
-import { CommandDivider } from './divide-command.ts';
 import { findLaunchers } from './find-launchers.ts';
-import { MAKEFILES } from './make.ts';
 import { noticingNewEnvironment } from './new-environment.ts';
 import { detectNox } from './nox.ts';
-import { NotDivided } from '../common/not-divided.ts';
-import type { Plan } from './piece.ts';
-import { literalWords, textOf } from './shell-chain.ts';
+import { scriptFramework } from './script.ts';
 import { detectTox } from './tox.ts';
-import { orWhole, textOfFiles, undivided, wholeCommand } from './whole-command.ts';
+import { orWhole, undivided } from './whole-command.ts';
 
-/** The files that say what these programs run. */
-const SOURCES = [
-  [/^g?make$/, MAKEFILES],
-  [/^nox$/, ['noxfile.py']],
-] as const;
+/** The values of these variables on a worker would mislead the programs that detection starts on this machine. */
+const OF_MACHINE = /^(PATH|HOME|TMPDIR|XDG_\w+|(DY)?LD_\w+)$/;
 
 /**
- * Any command: one of a framework, one that runs others, or else one that runs whole.
+ * Any command: one that names a framework, or else a script.
  * @param detect knows the frameworks
  */
 export async function detectCommand(request: FrameworkRequest, detect: Detect): Promise<Framework> {
-  const detectAny = orWhole(
-    async (inner) =>
+  const detectAny: Detect = async (inner) => {
+    const found =
       (await detectCoverageTool(inner, detect)) ??
       (inner.name === null ? (detectTox(inner) ?? detectNox(inner)) : null) ??
-      (await detect(inner)),
-  );
-  const launchers = [...findLaunchers(request.command, request.folder)];
-  const framework = await chooseFramework(request, async (inner) => {
-    const found = await detectAny(inner);
-    if (found === null) return null;
-    launchers.push(...findLaunchers(inner.command, inner.folder));
-    return noticingNewEnvironment(found);
-  });
-  return { ...framework, launchers };
+      (await detect(inner));
+    return found && noticingNewEnvironment(found);
+  };
+  const direct = request.name === null && runsScripts(request.command) ? null : await orWhole(detectAny)(request);
+  const framework = direct ?? detectCtest(request, (reason) => undivided(request, reason));
+  if (framework !== null) return { ...framework, launchers: findLaunchers(request.command, request.folder) };
+  const detectStart: Script['detect'] = ({ command, folder, env }) => {
+    const ofWorker = Object.entries(env).filter(([name]) => !OF_MACHINE.test(name));
+    const ofUser = Object.entries(request.env ?? {}).filter(([name]) => OF_MACHINE.test(name));
+    const place = { folder: resolve(request.folder, folder), env: Object.fromEntries([...ofWorker, ...ofUser]) };
+    return detectAny({ ...request, ...place, command, name: null, isFollowed: true });
+  };
+  return scriptFramework(request, detectStart);
 }
 
-async function chooseFramework(request: FrameworkRequest, detectAny: Detect): Promise<Framework> {
-  const ctest = detectCtest(request, (reason) => undivided(request, reason));
-  if (ctest !== null) return (await detectAny(request)) ?? ctest;
-  const divider = new CommandDivider(detectAny, { ...request, name: null });
-  try {
-    const plan = await divider.plan();
-    const isWrapper = plan === null || (request.name !== null && !isOneFramework(plan, request));
-    const framework = isWrapper ? await detectAny(request) : compositeFramework(plan);
-    const [step] = framework?.unknownSteps ?? [];
-    // A user who relies on single tests still gets them, with a notice.
-    if (step !== undefined && !request.needsList && request.name === null && request.split === null)
-      throw new NotDivided(`${step} may start a service for its tests; if it does not, add --split file`);
-    return framework ?? whole(request, [], 'its framework is unknown; --framework or --list can divide it');
-  } catch (error) {
-    if (!(error instanceof NotDivided)) throw error;
-    // The user says that the script may run for each batch.
-    const named = request.name === null ? null : await detectAny(request);
-    return named ?? whole(request, divider.sources, error.message);
-  }
-}
-
-/** With `--framework`, any other command runs for each batch, and its ids have no labels. */
-function isOneFramework({ before, parts }: Plan, { command }: FrameworkRequest): boolean {
-  const hasKnownFolder = parts[0]?.scope.path === '.' || findProgram(command, /^(p?npm|yarn)$/) !== null;
-  return parts.length === 1 && hasKnownFolder && before.every(({ role }) => role !== 'other');
-}
-
-function whole(request: FrameworkRequest, scripts: readonly string[], reason: string): Framework {
-  const { command, folder } = request;
-  const id = textOf(literalWords(command));
-  const files = SOURCES.flatMap(([program, names]) => (findProgram(command, program) === null ? [] : names));
-  const source = [id, ...scripts, textOfFiles(folder, files)].join('\n');
-  // Workers get a virtual environment only if the command uses it.
-  const installed = ['venv', '.venv', 'env'].filter(
-    (name) => source.split(/[^\w.]/).includes(name) && isEnvironment(join(folder, name)),
-  );
-  const framework = { ...wholeCommand({ id, script: shellWords(command), source, folder }, reason), installed };
-  return existsSync(join(folder, 'CMakeLists.txt')) ? expectingOwnBuilds(framework, request) : framework;
+/** In `yarn jest` or `uv run make pytest`, the name of a framework may be that of a script or a target. */
+function runsScripts(command: readonly string[]): boolean {
+  const found = findProgram(command, /^(p?npm|yarn|g?make)$/);
+  return found !== null && found.args[0] !== 'exec';
 }

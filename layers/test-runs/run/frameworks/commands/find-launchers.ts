@@ -1,4 +1,5 @@
-import { basename } from 'node:path';
+import { globSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { quote } from '../../../../../src/base/text.ts';
 import type { Launcher } from '../../project/launched-environment.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
@@ -12,6 +13,7 @@ const QUESTIONS: Readonly<Record<string, string | null>> = {
   mamba: null,
   micromamba: null,
 };
+const LOCK_FILES = { poetry: 'poetry.lock', pipenv: 'Pipfile.lock', pdm: 'pdm.lock' };
 const LAUNCHER = new RegExp(`^(?:${[...Object.keys(QUESTIONS), 'hatch'].join('|')})$`);
 /** A matrix has several environments, and none of them can stand for the others. */
 const ONLY_LINE = `awk '{ line = $0 } END { if (NR == 1) print line }'`;
@@ -34,6 +36,18 @@ export function findLaunchers(command: readonly string[], folder: string): reado
   }
   const question = QUESTIONS[name] ?? null;
   return [{ name, folder, question: question && `${start} ${question}` }];
+}
+
+/** The launchers that a script may use, as the lock files in its folder and in the subfolders show. */
+export function findLaunchersOfProject(folder: string): readonly Launcher[] {
+  const inFolders = (pattern: string): readonly Launcher[] =>
+    Object.entries(LOCK_FILES).flatMap(([name, file]) =>
+      globSync(join(pattern, file), { cwd: folder }).flatMap((path) =>
+        findLaunchers([name, 'run'], join(folder, dirname(path))),
+      ),
+    );
+  const own = inFolders('.');
+  return own.length > 0 ? own : inFolders('*');
 }
 
 /** The name of the environment of `hatch OPTIONS run ARGS`, as a word for a shell. */

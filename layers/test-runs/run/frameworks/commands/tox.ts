@@ -2,7 +2,6 @@ import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findProgram } from '../common/invocation.ts';
 import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { matchesName } from './shell-chain.ts';
 
 const FLAGS = {
   selecting: flagsOf('-e ?V', '-[mf]( V)+'),
@@ -66,7 +65,7 @@ function environmentsIn(lines: readonly string[]): readonly Environment[] {
 /** Environments that `depends` connects are a unit, in which each follows those that it depends on. */
 function inUnits(all: readonly Environment[]): readonly { readonly name: string; readonly unit: string }[] {
   const needs = (one: Environment): readonly Environment[] =>
-    all.filter((other) => other !== one && one.depends.some((pattern) => matchesName(other.name, pattern, '.*')));
+    all.filter((other) => other !== one && one.depends.some((pattern) => matchesName(other.name, pattern)));
   const units = new Map(all.map((one) => [one, one.name]));
   for (const one of all) {
     // Without `depends`, only the order of the list shows which environments it needs.
@@ -83,4 +82,10 @@ function inUnits(all: readonly Environment[]): readonly { readonly name: string;
     ordered.add(next);
   }
   return Array.from(ordered, (one) => ({ name: one.name, unit: units.get(one) ?? one.name }));
+}
+
+/** A star in the pattern stands for any text. */
+function matchesName(name: string, pattern: string): boolean {
+  const literals = pattern.split('*').map((part) => RegExp.escape(part));
+  return new RegExp(`^${literals.join('.*')}$`).test(name);
 }

@@ -1,9 +1,8 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
 import type { Detect, Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
-import { shellWords } from '../common/invocation.ts';
+import { commandText, shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { isFailed, readResults } from '../common/plugin-events.ts';
 import { readExitCode, readStepLines } from '../common/step-files.ts';
@@ -14,7 +13,6 @@ import { observeJavaScript } from '../javascript/node-plugin.ts';
 import { readCargoText } from '../rust/libtest-output.ts';
 import { observePython } from '../python.ts';
 import { PRINT_NEW_ENVIRONMENT } from './new-environment.ts';
-import { literalWords, textOf } from './shell-chain.ts';
 import { readSkippedEnvironments } from './skipped-environments.ts';
 
 export const ASKS_FOR_UPDATE =
@@ -24,6 +22,8 @@ const DEFAULT_PYTHONPATH = /PYTHONPATH\s*\?=|\{PYTHONPATH:?[-=][^}]/;
 const DEFAULT_OPTIONS = /NODE_OPTIONS\s*\?=|\{NODE_OPTIONS:?[-=][^}]/;
 const FAILS_ON_FLAKY = /--fail-on-flaky-tests|failOnFlakyTests(?!:\s*false)/;
 const PLAYWRIGHT_FILES = ['ts', 'js', 'mts', 'mjs', 'cts', 'cjs'].map((ending) => `playwright.config.${ending}`);
+
+export const IGNORED_FAILURE = 'it failed, but the command ignores that';
 
 export interface WholeCommand {
   /** The id of its test. */
@@ -35,14 +35,18 @@ export interface WholeCommand {
   readonly folder: string;
 }
 
-/** A command that runs unchanged as one test. */
-export function wholeCommand(command: WholeCommand, reason: string, observer?: Observer): Framework {
+export function wholeNotice(id: string, reason: string): string {
+  return `\`${id}\` runs as one test on one worker, because ${reason}`;
+}
+
+/** A command that runs unchanged as one test. @param reason null if that is not certain yet */
+export function wholeCommand(command: WholeCommand, reason: string | null, observer?: Observer): Framework {
   const test = testOfCommand(command.id);
   return {
     name: 'command',
     startupMs: 20,
     isOneTest: true,
-    notices: [`\`${command.id}\` runs as one test on one worker, because ${reason}`],
+    notices: reason === null ? [] : [wholeNotice(command.id, reason)],
     ...(ASKS_FOR_UPDATE.test(command.source) && { updatesFiles: true }),
     list: { script: ':' },
     readList: async () => [test],
@@ -52,7 +56,7 @@ export function wholeCommand(command: WholeCommand, reason: string, observer?: O
     },
     run() {
       const step = runWhole(command, DEFAULT_PYTHONPATH.test(command.source) ? 'output' : 'python');
-      if (!existsSync(join(command.folder, 'package.json')) || DEFAULT_OPTIONS.test(command.source)) return step;
+      if (DEFAULT_OPTIONS.test(command.source)) return step;
       const { script, files } = observeJavaScript(command.id);
       return { ...step, script: `${script}\n${step.script}`, files: { ...step.files, ...files } };
     },
@@ -69,7 +73,7 @@ export function wholeCommand(command: WholeCommand, reason: string, observer?: O
 /** The command of a framework that cannot divide it. */
 export function undivided(request: FrameworkRequest, { message, observer }: NotDivided): Framework {
   const { command, folder } = request;
-  const id = textOf(literalWords(command));
+  const id = commandText(command);
   const whole = wholeCommand({ id, script: shellWords(command), source: id, folder }, message, observer);
   if (observer === undefined) return whole;
   const { script, files = {} } = observer.step(command, id);
@@ -163,8 +167,8 @@ export async function readWhole(test: Test, result: StepResult, observer?: Obser
   } as const;
   const withOutput = (one: CaseResult): CaseResult =>
     isFailed(one) ? { ...one, output: one.output || result.output } : one;
-  const cases: CaseResult[] =
-    exitCode === 0 ? reported.map(excused) : [...reported.map(withOutput), { ...own, status: 'failed', ...failure }];
+  const summary: CaseResult[] = result.isFailureExplained ? [] : [{ ...own, status: 'failed', ...failure }];
+  const cases = exitCode === 0 ? reported.map(excused) : [...reported.map(withOutput), ...summary];
   return { results: new Map([[test.id, { ms, cases: cases.length > 0 ? cases : [{ ...own, status: 'passed' }] }]]) };
 }
 
@@ -179,7 +183,7 @@ async function reportedCases(test: Test, result: StepResult): Promise<readonly C
 }
 
 function excused(one: CaseResult): CaseResult {
-  return isFailed(one) ? { ...one, status: 'skipped', message: 'it failed, but the command ignores that' } : one;
+  return isFailed(one) ? { ...one, status: 'skipped', message: IGNORED_FAILURE } : one;
 }
 
 async function durationOf(result: StepResult): Promise<number> {

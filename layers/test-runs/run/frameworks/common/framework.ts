@@ -8,15 +8,15 @@ import type { TestPatterns } from '../../settings/settings.ts';
  * - `$QUORATE_TEST_IN`: its `files`.
  * - `$QUORATE_TEST_OUT`: empty. Its files are returned, also after a crash or a timeout. Those directly in it whose
  *   names begin with `coverage` are merged, if they are LCOV, Cobertura, JaCoCo XML or a Go coverage profile.
- * - `$QUORATE_TEST_BUILD`: what the step `build` has left there.
- * - `$QUORATE_TEST_CACHE`: on a cluster, for `build`, `isOneTest` and `usesCache`: what any suite of the project left there.
+ * - `$QUORATE_TEST_BUILD`: what earlier steps have left there.
+ * - `$QUORATE_TEST_CACHE`: on a cluster, for `isOneTest` and `usesCache`: what any suite of the project left there.
  *   Its files may be newer than the sources, so it is only for what is keyed by content (workers/tool-caches.ts).
  *
  * `$QUORATE_TEST_WORKER` is the number of the worker, from 1 to `$QUORATE_TEST_WORKERS`.
  *
- * Each worker has a copy of the project as `build` left it, at another path. Existing files in `node_modules` and
+ * Each worker has a copy of the project as `--prepare` left it, at another path. Existing files in `node_modules` and
  * `site-packages` are read-only. On a cluster it also has copies of `$HOME` and of the build folder, and files keep only
- * the order of their times. Without a cluster, `build` runs in the user's folder, and all workers share the build folder.
+ * the order of their times. Without a cluster, all workers share the build folder.
  */
 export interface Step {
   readonly script: string;
@@ -42,6 +42,8 @@ export interface StepResult {
   readonly folder: string;
   /** The real path of the project on the machine where it ran. */
   readonly root: string;
+  /** The step was a script that has failed after its divided tests did, so it needs no failed case of its own. */
+  readonly isFailureExplained?: true;
 }
 
 /** The exit code of a step whose device is gone: EX_TEMPFAIL. It has this meaning only with `Framework.device`. */
@@ -76,10 +78,8 @@ export interface Framework {
   readonly installed?: readonly string[];
   /** The programs that choose its Python environment, which workers need wherever it is. */
   readonly launchers?: readonly Launcher[];
-  /** The commands before the tests. They run once for all workers of a pool. */
-  readonly build?: Step;
-  /** The commands of `build` that may start a service, which workers would lack. */
-  readonly unknownSteps?: readonly string[];
+  /** Its one test is a script, and the frameworks that this starts are divided (../../scripts). */
+  readonly script?: Script;
   /** It runs its tests on the device of each worker. */
   readonly device?: {
     /** Runs once on each worker, after `--setup`. If it fails, its last line says why, and the worker ends. */
@@ -125,9 +125,19 @@ export interface Framework {
   readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults>;
 }
 
+/** A command that is no framework itself, such as `npm test`, but may start some. */
+export interface Script {
+  /** The id of the one test that it is. */
+  readonly id: string;
+  /**
+   * The framework of a process that the script has started. Null: it is none.
+   * @param start its folder is relative to that of the script
+   * @throws NotDivided
+   */
+  detect(start: Required<Pick<FrameworkRequest, 'command' | 'folder' | 'env'>>): Promise<Framework | null>;
+}
+
 export interface Configured extends Partial<Pick<Framework, 'notices' | 'sharesProcess' | 'isOneTest' | 'startupMs'>> {
-  /** The ids of the parts that run whole. A filter cannot see the tests in them. */
-  readonly wholeParts?: readonly string[];
   /** The ids of tests that `--filter` may select by what is known only while they run. The framework applies it to them. */
   readonly filteredLater?: readonly string[];
   /** The command passes if there are no tests. */

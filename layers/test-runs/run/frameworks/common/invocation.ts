@@ -6,7 +6,7 @@ const LAUNCHER =
   /^(env|cross-env|dotenv|nice|time|timeout|xvfb-run|(python|pypy)[\d.]*|coverage|uvx?|poetry|pipenv|pdm|hatch|pixi|conda|node|np[mx]|pnp[mx]|yarn|bunx?)$/;
 
 /** What follows them are their own arguments, such as a folder with the name of another framework. */
-const FRAMEWORK = /^(pytest|vitest|jest|mocha|playwright)$/;
+const FRAMEWORK = /(^|\/)(pytest|vitest|jest|_?mocha|playwright)(\.[cm]?js)?$/;
 
 /** A command, divided after the name of the framework. */
 export interface Invocation {
@@ -40,4 +40,9 @@ export function withoutFlags(args: readonly string[], flags: Flags): string[] {
 
 export function shellWords(words: readonly string[]): string {
   return words.map(quote).join(' ');
+}
+
+/** As a user would type the command. */
+export function commandText(words: readonly string[]): string {
+  return words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quote(word))).join(' ');
 }

@@ -38,4 +38,7 @@ function attach() {
 }
 
 // A script may pass on NODE_OPTIONS without our other variables.
-if (env.QUORATE_TEST_OUT && require('node:worker_threads').isMainThread) attach();
+if (env.QUORATE_TEST_OUT && require('node:worker_threads').isMainThread) {
+  if (env.QUORATE_TEST_STARTS) require('./script-start.cjs');
+  attach();
+}

@@ -98,11 +98,15 @@ async function dispatch(
 ) {
   const scheduler = await new Dispatcher({
     site: { pools: options.pools ?? [''], slots, devices },
-    steps: new Steps({ ...frameworkOf(length), ...framework }, new CoverageMerger(), {
-      setup,
-      device,
-      secrets: new RunSecrets({}, null),
-    }),
+    steps: new Steps(
+      { ...frameworkOf(length), ...framework },
+      {
+        coverage: new CoverageMerger(),
+        setup,
+        device,
+        secrets: new RunSecrets({}, null),
+      },
+    ),
     schedule: (tests) => new Scheduler({ tests, batching: isolate(), ...options }),
     now,
     onEvent,

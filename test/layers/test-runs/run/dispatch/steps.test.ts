@@ -82,7 +82,7 @@ async function runScenario(scenario: string, workers: number, options: Partial<S
   }
   const scheduler = await new Dispatcher({
     site: { pools: [''], slots },
-    steps: new Steps(framework, new CoverageMerger(), { setup: undefined, device: undefined, secrets }),
+    steps: new Steps(framework, { coverage: new CoverageMerger(), setup: undefined, device: undefined, secrets }),
     schedule: (tests) => new ObservedScheduler({ tests, batching: (queue) => queue, ...options }),
     now: () => 0,
     onEvent(event) {

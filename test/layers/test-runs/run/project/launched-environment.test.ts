@@ -20,11 +20,11 @@ const MACHINE = {
   'bin/hatch': `#!/bin/sh
 case $* in *'env find default' | *'env find test') echo "$HOME/shop env" ;; *'env find matrix') printf '%s\\n' /a "$HOME/shop env" ;; esac`,
   'shop env/pyvenv.cfg': '',
-  'shop/sub/test_a.py': '',
+  'shop/sub/poetry.lock': '',
 };
 
-async function openRun(command: readonly string[], site: 'local' | 'cluster', workers: WorkerSettings = {}) {
-  const home = realpathSync((await projectFolder(MACHINE)).path);
+async function openRun(command: readonly string[], site: 'local' | 'cluster', workers: WorkerSettings = {}, more = {}) {
+  const home = realpathSync((await projectFolder({ ...MACHINE, ...more })).path);
   for (const name of ['poetry', 'pipenv', 'pdm', 'hatch']) chmodSync(join(home, 'bin', name), 0o755);
   const folder = join(home, 'shop');
   const env = { PATH: `${home}/bin:/usr/bin:/bin`, HOME: home };
@@ -88,8 +88,8 @@ describe('the environment of a launcher', () => {
   });
 
   it('is not imposed on the launcher of another project', async () => {
-    const command = ['sh', '-c', 'poetry run pytest && cd sub && poetry run pytest'];
-    expect((await openRun(command, 'cluster')).environmentIn('/work')).toBe('');
+    const more = { 'shop/other/poetry.lock': '' };
+    expect((await openRun(['make', 'test'], 'cluster', {}, more)).environmentIn('/work')).toBe('');
   });
 
   it('is named as that of the machine if it belongs to conda', async () => {

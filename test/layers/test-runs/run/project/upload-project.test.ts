@@ -29,7 +29,6 @@ it(
     const list = (changes = {}) => listBytecode({ ...request, ...changes } as never, entries, project.path);
     expect(await list()).toHaveLength(2);
     expect(await list({ workers: { prepare: {} } })).toEqual([]);
-    expect(await list({ framework: { build: {} } })).toEqual([]);
     write(paths[1], 'new', 2);
     for (const entry of await list())
       if (entry.kind === 'file') copyFileSync(entry.source, join(project.path, entry.path));

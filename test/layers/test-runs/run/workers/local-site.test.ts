@@ -48,8 +48,7 @@ async function projectOf(files: Readonly<Record<string, string>>) {
     );
     return [await slots[0]!.open(signal, () => undefined), await slots[1]!.open(signal, () => undefined)];
   };
-  const returned = (destination: 'workingCopy' | 'report') =>
-    new ReturnedFiles({ root, results: scratch, destination, secrets: ['KEY'] });
+  const returned = () => new ReturnedFiles({ root, results: scratch, secrets: ['KEY'] });
   const at = (path: string): string => join(root, path);
   return { at, scratch, notices, open, returned, read: (path: string) => readFileSync(at(path), 'utf8') };
 }
@@ -148,12 +147,12 @@ describe('the files that batches write', () => {
       ['same', 'both', 'edited', 'removed', 'obsolete', 'secret', 'moved/a'].map((name) => [name, 'old']),
     );
     const { at, open, read, returned, scratch } = await projectOf(old);
-    const [workers, files] = [await open(), returned('workingCopy')];
+    const [workers, files] = [await open(), returned()];
     writeFileSync(at('edited'), 'mine');
     execFileSync('sh', ['-c', `rm removed; mv moved ${scratch}; ln -s ${scratch}/moved moved`], { cwd: at('.') });
     const script = `mkdir new; for name in same edited removed new/a moved/a; do printf new >$name; done
 printf $QUORATE_TEST_WORKER >both; printf hunter2 >secret; rm obsolete`;
-    for (const worker of workers) await files.collect(await run(worker, script), new Map(), mask);
+    for (const worker of workers) await files.collect(await run(worker, script), new Map(), mask, 'workingCopy');
     expect((await files.finish()).toSorted()).toEqual([
       'not deleted, although the command alone may delete them: obsolete',
       'not updated, because a link or another kind of file is in their path: moved/a',
@@ -169,7 +168,7 @@ printf $QUORATE_TEST_WORKER >both; printf hunter2 >secret; rm obsolete`;
 
   it('become masked attachments, without caches, links and what exceeds the limit', async () => {
     const { at, open, returned, scratch } = await projectOf({ expected: 'e' });
-    const [[one], files] = [await open(), returned('report')];
+    const [[one], files] = [await open(), returned()];
     const ran = await run(
       one,
       `echo hunter2 >log; printf '\\377' >shot; ln -s expected link; mkdir .pytest_cache; : >.pytest_cache/v
@@ -180,7 +179,7 @@ printf $QUORATE_TEST_WORKER >both; printf hunter2 >secret; rm obsolete`;
       path,
     }));
     const cases = [{ suite: '', name: 'a', status: 'failed', ms: 0, attachments } as const];
-    const collected = await files.collect(ran, new Map([['a', { ms: 0, cases }]]), mask);
+    const collected = await files.collect(ran, new Map([['a', { ms: 0, cases }]]), mask, 'report');
     expect(collected.results.get('a')?.cases[0]?.attachments?.map(({ path }) => path)).toEqual(
       ['shot', 'expected', 'trace'].map((name) => `attachments/1/${name}`),
     );

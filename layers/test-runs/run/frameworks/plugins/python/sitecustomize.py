@@ -77,5 +77,11 @@ if sys.version_info >= (3, 7) and os.path.abspath(os.environ.get("QUORATE_TEST_I
     from importlib.machinery import ModuleSpec, PathFinder
 
     sys.meta_path.insert(0, Importer())
+    if "QUORATE_TEST_STARTS" in os.environ:
+        import quorate_start
+
+        if quorate_start.is_framework():
+            note_new_environment()
+            quorate_start.ask()
 # The project or the system may have a module with this name too. Python ignores the error if neither has.
 __import__(sys.modules.pop(__name__).__name__)

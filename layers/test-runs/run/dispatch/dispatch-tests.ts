@@ -1,0 +1,128 @@
+import { formatCount } from '../../../../src/api/wording/format.ts';
+import { shortBatches } from '../../../../src/testing/batching.ts';
+import { Scheduler, type SchedulerOptions } from '../../../../src/testing/scheduler.ts';
+import type { History, Test } from '../../../../src/testing/test.ts';
+import type { Configured, Framework } from '../frameworks/common/framework.ts';
+import type { RunSecrets } from '../project/run-secrets.ts';
+import type { TestRunListener } from '../results/run-report.ts';
+import type { TestRunSettings } from '../settings/settings.ts';
+import type { Site } from '../workers/workspace.ts';
+import { Dispatcher } from './dispatcher.ts';
+import { Steps, type StepsOptions } from './steps.ts';
+
+/** What the tests of a run share, whichever framework runs them. */
+export interface DispatchContext extends Pick<StepsOptions, 'files' | 'remarks' | 'coverage'> {
+  readonly secrets: RunSecrets;
+  readonly settings: TestRunSettings;
+  readonly quarantine: Pick<SchedulerOptions, 'isQuarantined'>;
+  readonly history: History;
+  /** Milliseconds since the start of the run. */
+  readonly now: () => number;
+  readonly onEvent: TestRunListener;
+  /** Called when the tests are listed. The results grow from then on. */
+  readonly onScheduled: (scheduler: Scheduler) => void;
+}
+
+/** The results of a run, which may consist of several frameworks. */
+export type RunResults = Pick<
+  Scheduler,
+  'report' | 'decided' | 'open' | 'conclusion' | 'fail' | 'unconfirmedQuarantines'
+>;
+
+export function stepsOf(context: DispatchContext, framework: Framework): Steps {
+  const { settings } = context;
+  const { setup, device } = settings.workers;
+  return new Steps(framework, { ...context, ...settings, setup, device });
+}
+
+/**
+ * Lists the tests of one framework, and runs them on the workers of a site.
+ * @throws as `Dispatcher.run` does
+ */
+export async function dispatchTests(
+  context: DispatchContext,
+  framework: Framework,
+  site: Site,
+  signal: AbortSignal,
+): Promise<Scheduler> {
+  const { now, onEvent } = context;
+  const steps = stepsOf(context, framework);
+  const schedule = (listed: readonly Test[]): Scheduler => {
+    const started = createScheduler(context, framework, { listed, site, maxFailures: steps.maxFailures });
+    context.onScheduled(started);
+    return started;
+  };
+  const scheduler = await new Dispatcher({ site, steps, schedule, now, onEvent }).run(signal);
+  if (scheduler.hasStopped() && scheduler.open() > 0) {
+    const text = `the run has stopped, because the command asks for that after ${formatCount(steps.maxFailures, 'failure')}`;
+    onEvent({ kind: 'notice', text });
+  }
+  return scheduler;
+}
+
+/** Says that filters and the quarantine cannot see the cases of what runs whole. */
+export function noticeWhole({ settings, onEvent }: DispatchContext, what: string): void {
+  if (settings.quarantineFile !== undefined) {
+    const text = `the quarantine does not apply to single cases of ${what}; skip those, or quarantine the whole command`;
+    onEvent({ kind: 'notice', text });
+  }
+  if (settings.filter !== undefined)
+    onEvent({
+      kind: 'notice',
+      text: `filters do not apply to ${what}; select tests with the arguments of the command`,
+    });
+}
+
+interface Listed {
+  readonly listed: readonly Test[];
+  readonly site: Site;
+  readonly maxFailures: number;
+}
+
+function createScheduler(context: DispatchContext, framework: Framework, given: Listed): Scheduler {
+  const { settings, quarantine, history, onEvent } = context;
+  const { listed, site, maxFailures } = given;
+  const { name, startupMs, batchTests = Infinity, claimsUnits = false } = framework;
+  const configured = framework.configured?.() ?? {};
+  const sharesProcess = framework.sharesProcess === true || configured.sharesProcess === true;
+  // A single worker runs all tests in one process, as the framework does.
+  const isOneBatch = sharesProcess && settings.workers.count === 1 && settings.split === undefined;
+  for (const text of configured.notices ?? []) onEvent({ kind: 'notice', text });
+  // A command that runs whole may contain the selected tests, so it stays.
+  const isWhole = (framework.isOneTest ?? configured.isOneTest) === true;
+  if (isWhole && framework.script === undefined) noticeWhole(context, 'it');
+  const tests = isWhole ? listed : applyFilters(settings, listed, configured);
+  const scheduler = new Scheduler({
+    ...(maxFailures < Infinity && { batching: shortBatches() }),
+    ...(isOneBatch && { batching: (queue) => queue }),
+    ...settings.strategies,
+    ...(configured.forbidsRetries && { retries: 0 }),
+    ...quarantine,
+    tests,
+    pools: site.pools,
+    startupMs: configured.startupMs ?? startupMs,
+    batchTests,
+    sharesProcess,
+    claimsUnits,
+    excusesBatches: false,
+    hasFinalCheck: framework.conclude !== undefined,
+    history,
+    maxFailures,
+  });
+  onEvent({
+    kind: 'listed',
+    framework: configured.isOneTest ? 'command' : name,
+    tests,
+    pools: site.pools,
+    workers: site.slots.length,
+  });
+  return scheduler;
+}
+
+function applyFilters(settings: TestRunSettings, listed: readonly Test[], configured: Configured): readonly Test[] {
+  const { filter, isExcluded } = settings;
+  if (filter === undefined) return listed;
+  const undecided = new Set(configured.filteredLater);
+  const candidates = listed.filter((test) => undecided.has(test.id) && !isExcluded?.(test));
+  return [...new Set([...filter(listed), ...candidates])];
+}

@@ -1,0 +1,45 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
+import { isEnvironment } from '../../project/python-environments.ts';
+import type { Framework, FrameworkRequest, Script } from '../common/framework.ts';
+import { commandText, findProgram, shellWords } from '../common/invocation.ts';
+import { expectingOwnBuilds } from '../cpp/ctest.ts';
+import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
+import { textOfFiles, wholeCommand } from './whole-command.ts';
+
+const MAKEFILES = ['GNUmakefile', 'makefile', 'Makefile'];
+const ENVIRONMENTS = ['venv', '.venv', 'env'];
+
+const Manifest = z.object({ scripts: z.record(z.string(), z.unknown()) });
+
+/** A command that runs as it is, while the frameworks that it starts are divided. */
+export function scriptFramework(request: FrameworkRequest, detect: Script['detect']): Framework {
+  const { command, folder } = request;
+  const id = commandText(command);
+  const source = [id, ...sourcesOf(request)].join('\n');
+  const words = source.split(/[^\w.]/);
+  const named = findLaunchers(command, folder);
+  const framework: Framework = {
+    ...wholeCommand({ id, script: shellWords(command), source, folder }, null),
+    script: { id, detect },
+    // Workers get a virtual environment only if the command uses it.
+    installed: ENVIRONMENTS.filter((name) => words.includes(name) && isEnvironment(join(folder, name))),
+    launchers: named.length > 0 ? named : findLaunchersOfProject(folder),
+  };
+  return existsSync(join(folder, 'CMakeLists.txt')) ? expectingOwnBuilds(framework, request) : framework;
+}
+
+/** The texts that the command is likely to run. They decide what is uploaded and returned, but not what is divided. */
+function sourcesOf({ command, folder }: FrameworkRequest): readonly string[] {
+  if (findProgram(command, /^g?make$/) !== null) return [textOfFiles(folder, MAKEFILES)];
+  if (findProgram(command, /^(p?npm|yarn)$/) === null) return [];
+  const scripts = Manifest.safeParse(parseJsonOrNull(textOfFiles(folder, ['package.json']))).data?.scripts ?? {};
+  const texts = new Set([command.join(' ')]);
+  // The loop also visits the scripts that it adds.
+  for (const text of texts) {
+    for (const word of text.split(/\s+/)) if (typeof scripts[word] === 'string') texts.add(scripts[word]);
+  }
+  return [...texts];
+}

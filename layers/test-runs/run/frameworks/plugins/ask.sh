@@ -1,0 +1,60 @@
+# Reports the start of a framework to the client, and waits for the answer. See ../../scripts/hooks.ts.
+#
+# Usage: sh ask.sh NAME PROGRAM [ARGUMENT...]
+# The exit code is that of the divided tests, or 200 if the caller should start the framework itself.
+
+starts=$QUORATE_TEST_STARTS
+inputs=$QUORATE_TEST_IN
+exec 7>&1
+
+inode_of() { ls -iL "$1" 2>/dev/null | awk '{ print $1 }'; }
+package_script_of() { tr '\0' '\n' <"/proc/$1/environ" | grep -E '^npm_(lifecycle_event|package_name)=' | sort; }
+is_same_stream() { [ "/proc/$1/fd/$2" -ef "$3" ]; }
+
+# Divided tests print nothing here, so no part of the script may read their output. A package manager that labels the
+# lines of its scripts only passes them on. Such a manager is the parent of a process that belongs to another script.
+is_only_labelled() {
+  process=$$
+  until is_same_stream "$process" 1 "$inputs/output"; do
+    parent=$(awk '$1 == "PPid:" { print $2 }' "/proc/$process/status") && [ "$parent" -gt 1 ] || return
+    if ! is_same_stream "$parent" 1 "/proc/$process/fd/1"; then
+      [ -S "/proc/$process/fd/1" ] || [ -p "/proc/$process/fd/1" ] || return
+      [ "$(package_script_of "$parent")" != "$(package_script_of "$process")" ] || return
+    fi
+    process=$parent
+  done 2>/dev/null
+}
+
+if [ -f /dev/fd/2 ]; then
+  output=redirected
+elif [ "$(inode_of /dev/fd/7)" = "$(inode_of "$inputs/output")" ]; then
+  output=shown
+elif is_only_labelled; then
+  output=labelled
+else
+  output=redirected
+fi
+
+# Prints the first argument without all occurrences of the second.
+without() {
+  while [ "${1#*"$2"}" != "$1" ]; do set -- "${1%%"$2"*}${1#*"$2"}" "$2"; done
+  printf %s "$1"
+}
+
+# The steps of the divided tests get the variables of this start, without the hooks.
+PATH=$(without "$PATH" "$starts/bin:")
+NODE_OPTIONS=$(without "$NODE_OPTIONS" "--require \"$inputs/node_modules/preload.cjs\"")
+PYTHONPATH=$(without "$(without "$PYTHONPATH" "$inputs:")" "$inputs")
+case $NODE_OPTIONS in *[!' ']*) ;; *) unset NODE_OPTIONS ;; esac
+[ -n "$PYTHONPATH" ] || unset PYTHONPATH
+unset QUORATE_TEST_STARTS QUORATE_TEST_IN QUORATE_TEST_OUT QUORATE_TEST_BUILD QUORATE_TEST_PYTHON
+
+id=$$
+while [ -e "$starts/$id" ]; do id=$id-; done
+own=$starts/$id
+mkdir -m 700 "$own" && mkfifo "$own/answer" || exit 200
+exec 8<>"$own/answer"
+{ echo "umask $(umask)" && export -p; } >"$own/variables" || exit 200
+printf '%s\0' "$#" "$id" "$(pwd -P)" "$output" "$(cat "$starts/engine" 2>/dev/null)" "$(env)" "$@" >"$own/request" || exit 200
+echo "$id" >"$starts/requests" && read -r code <&8 || exit 200
+exit "$code"

@@ -1,0 +1,42 @@
+// Holds a process of Node that a script starts as a framework. See ../../scripts/hooks.ts.
+
+const { ChildProcess, spawnSync } = require('node:child_process');
+const { join } = require('node:path');
+
+const { env, execArgv, execPath } = process;
+const [, main = ''] = process.argv;
+const FRAMEWORK = /\/(_?mocha|jest|vitest|playwright|c8|nyc)(\.[cm]?js)?$|playwright(\/test)?\/cli\.js$/;
+/** The exit code of ask.sh if this process should run the tests itself. */
+const RUN = 200;
+const SHIMS = `${join(env.QUORATE_TEST_STARTS, 'bin')}:`;
+const OPTION = `--require "${join(__dirname, 'preload.cjs')}"`;
+
+function ask() {
+  // The runner of Node takes its files as they are given, and may have none.
+  const words = ['node', execPath, ...execArgv, ...process.argv.slice(1)];
+  const { status } = spawnSync('/bin/sh', [join(env.QUORATE_TEST_IN, 'ask.sh'), ...words], { stdio: 'inherit' });
+  if (status !== RUN) process.exit(status ?? 1);
+  // What the tests start is a part of them.
+  delete env.QUORATE_TEST_STARTS;
+}
+
+/** @param {string[]} pairs the variables of a child process */
+function withHooks(pairs) {
+  if (!pairs.some((pair) => pair.startsWith('QUORATE_TEST_STARTS='))) return pairs;
+  return pairs.map((pair) => {
+    if (pair.startsWith('PATH=')) return `PATH=${SHIMS}${pair.slice('PATH='.length).replaceAll(SHIMS, '')}`;
+    return pair.startsWith('NODE_OPTIONS=') && !pair.includes(OPTION) ? `${pair} ${OPTION}` : pair;
+  });
+}
+
+/** Package managers put their own programs in front of our shims, and `cross-env` may replace NODE_OPTIONS. */
+function keepHooksInChildren() {
+  const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
+  ChildProcess.prototype.spawn = function (child) {
+    child.envPairs &&= withHooks(child.envPairs);
+    return spawn.call(this, child);
+  };
+}
+
+if (FRAMEWORK.test(main) || execArgv.includes('--test')) ask();
+else keepHooksInChildren();

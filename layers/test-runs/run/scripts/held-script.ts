@@ -1,0 +1,97 @@
+import { randomUUID } from 'node:crypto';
+import { Readable } from 'node:stream';
+import type { Step } from '../frameworks/common/framework.ts';
+import type { CopyWorkspace } from '../workers/copy-workspace.ts';
+import { type FinishedStep, type StepControl, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
+import { type Answer, answering, enteringStart, printingRequests, withHooks } from './hooks.ts';
+import { PartialFiles } from './partial-files.ts';
+import { readStarts, type Start } from './start.ts';
+
+/** One execution of a script on one worker. Each start of a framework is held until it gets its answer. */
+export class HeldScript {
+  readonly partialFiles: PartialFiles;
+  readonly #copy: CopyWorkspace;
+  readonly #onStart: (start: Start) => void;
+  readonly #starts = `starts/${randomUUID()}`;
+  /** By their keys. */
+  readonly #held = new Map<string, Start>();
+  readonly #failed = new AbortController();
+  #pauseLimits: StepControl['pauseLimits'];
+
+  constructor(copy: CopyWorkspace, onStart: (start: Start) => void) {
+    this.#copy = copy;
+    this.#onStart = onStart;
+    this.partialFiles = new PartialFiles((script) => copy.runScript(script), `${this.#starts}/links`);
+  }
+
+  get held(): ReadonlyMap<string, Start> {
+    return this.#held;
+  }
+
+  /** Call it once. @throws WorkerLost; what `fail` has got */
+  async run(step: Step, folder: string, control: StepControl): Promise<FinishedStep> {
+    this.#pauseLimits = control.pauseLimits;
+    const requests = await this.#copy.startScript(Readable.from([printingRequests(this.#starts)]));
+    const ended = new AbortController();
+    this.#receive(requests.output, ended.signal).catch((error: unknown) => {
+      if (!ended.signal.aborted) this.fail(error);
+    });
+    try {
+      const signal = AbortSignal.any([control.signal, this.#failed.signal]);
+      const ran = await this.#copy.run(withHooks(step, this.#starts), folder, { ...control, signal });
+      this.#failed.signal.throwIfAborted();
+      return ran;
+    } finally {
+      ended.abort();
+      requests.stop();
+      this.#held.clear();
+    }
+  }
+
+  async #receive(output: AsyncIterable<Uint8Array>, ended: AbortSignal): Promise<void> {
+    for await (const start of readStarts(output, this.#copy.work)) {
+      if (ended.aborted || this.#failed.signal.aborted) continue;
+      this.#held.set(start.key, start);
+      if (this.#held.size === 1) this.#pauseLimits?.(true);
+      this.#onStart(start);
+    }
+    throw new WorkerLost('the shell that watches its script has ended');
+  }
+
+  /** Stops the script, so that `run` throws this error. */
+  fail(error: unknown): void {
+    this.#held.clear();
+    this.#failed.abort(error);
+  }
+
+  /** Does nothing if the start is no longer held. */
+  answer({ key, id }: Start, answer: Answer): void {
+    if (!this.#held.delete(key)) return;
+    if (this.#held.size === 0) this.#pauseLimits?.(false);
+    this.#copy.runScript(answering(this.#starts, id, answer)).catch((error: unknown) => this.fail(error));
+  }
+
+  /**
+   * Returns a workspace whose steps run as the held process would: in its folder, with its variables and its interpreter.
+   * If it is lost, the files of the script are in an unknown state, so the script fails too.
+   * @param scope the folder in which the workspace follows and restores files
+   */
+  async enter(start: Start, scope: string, signal: AbortSignal): Promise<Workspace> {
+    const failToo = (error: unknown): never => {
+      if (error instanceof WorkerLost) this.fail(error);
+      throw error;
+    };
+    await this.partialFiles.pause(scope).catch(failToo);
+    const place = { folder: start.folder ?? '.', scope };
+    const branch = await this.#copy.branch(place, signal).catch(failToo);
+    const translate = ({ script, files = {}, ...step }: Step): Step => ({
+      ...step,
+      script: `${enteringStart(this.#starts, start.id, place.folder)}\n${start.onWorker(script)}`,
+      files: Object.fromEntries(Object.entries(files).map(([name, text]) => [name, start.onWorker(text)])),
+    });
+    return withMethods(branch, {
+      run: (step, folder, control) => branch.run(translate(step), folder, control).catch(failToo),
+      reset: (stop) => branch.reset(stop).catch(failToo),
+    });
+  }
+}

@@ -1,0 +1,99 @@
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { abortable } from '../../../../src/async/wait.ts';
+import { RunningStep } from '../dispatch/running-step.ts';
+import type { Steps } from '../dispatch/steps.ts';
+import type { Step } from '../frameworks/common/framework.ts';
+import { lastLine } from '../results/describe-case.ts';
+import type { CopyWorkspace } from '../workers/copy-workspace.ts';
+import { type Slot, withMethods, WorkerLost } from '../workers/workspace.ts';
+import { HeldScript } from './held-script.ts';
+
+export interface HelperDependencies {
+  /** Those of the script as a whole command. */
+  readonly steps: Pick<Steps, 'setUp'>;
+  readonly step: () => Step;
+  readonly signal: AbortSignal;
+  readonly onChange: () => void;
+  /** For errors that are not the loss of this worker. */
+  readonly onError: (error: unknown) => void;
+}
+
+/**
+ * A worker that runs the script only to reach the starts of the first worker, so that it has the same files, variables
+ * and services there. It is stopped at the last of them. Its output and its exit code do not count.
+ */
+export class Helper {
+  /** Null unless the script is running. */
+  script: HeldScript | null = null;
+  readonly #slot: Slot<CopyWorkspace>;
+  readonly #dependencies: HelperDependencies;
+  readonly #called = Promise.withResolvers<void>();
+  #isCalled = false;
+  #life: Promise<void> | null = null;
+  #loss: WorkerLost | null = null;
+
+  constructor(slot: Slot<CopyWorkspace>, dependencies: HelperDependencies) {
+    this.#slot = slot;
+    this.#dependencies = dependencies;
+  }
+
+  get isCalled(): boolean {
+    return this.#isCalled;
+  }
+
+  /** Whether it is running the script's own steps, which may change what other workers share. */
+  get isAdvancing(): boolean {
+    return this.script?.held.size === 0;
+  }
+
+  /** Gets a machine and a copy of the project, unless it has them. */
+  prepare(): void {
+    this.#life ??= this.#live();
+  }
+
+  /** Lets the script begin. */
+  call(): void {
+    this.#isCalled = true;
+    this.#called.resolve();
+    this.prepare();
+  }
+
+  /** @throws WorkerLost once for each worker that can be replaced, and always if none can */
+  throwIfLost(): void {
+    const loss = this.#loss;
+    if (loss === null) return;
+    if (loss.next === 'replace') {
+      this.#loss = null;
+      this.#life = null;
+    }
+    throw loss;
+  }
+
+  /** Resolves some time after the signal has aborted. */
+  async ended(): Promise<void> {
+    await this.#life;
+  }
+
+  async #live(): Promise<void> {
+    const { steps, step, signal, onChange, onError } = this.#dependencies;
+    try {
+      await using copy = await this.#slot.open(signal, () => undefined);
+      await steps.setUp(copy, signal);
+      await abortable(this.#called.promise, signal);
+      const script = new HeldScript(copy, onChange);
+      const workspace = withMethods(copy, { run: (...args) => script.run(...args) });
+      this.script = script;
+      await using running = new RunningStep(workspace, step(), { signal, outputTimeoutMs: LIMITS.testSilenceMs });
+      const { exitCode, output, timeout } = await running.ended;
+      const end = timeout ?? `ended with exit code ${exitCode}`;
+      throw new WorkerLost(`its script ${end} before it reached the tests: ${lastLine(output)}`, 'giveUp');
+    } catch (error) {
+      if (signal.aborted) return;
+      if (error instanceof WorkerLost) this.#loss = error;
+      else onError(error);
+    } finally {
+      this.script = null;
+      onChange();
+    }
+  }
+}

@@ -1,0 +1,81 @@
+import { posix } from 'node:path';
+import { quote } from '../../../../src/base/text.ts';
+import { PROJECT } from '../project/project-files.ts';
+import { forPaths, isInScope } from '../workers/listing.ts';
+
+/** Any later read gives a file a more recent time of access. */
+const LONG_AGO = { date: '197101010000', beforeSeconds: 100_000_000 };
+
+/**
+ * Notices if a script reads a file of which its worker has only a part, because other batches have written it too. Such
+ * a file gets an old time of access, and a second link, which keeps the evidence if the script removes the file.
+ */
+export class PartialFiles {
+  readonly #run: (script: string) => Promise<Buffer>;
+  readonly #links: string;
+  readonly #all = new Set<string>();
+  /** The empty files that stand for those that only other workers have. */
+  readonly #placeholders = new Set<string>();
+  #firstRead: string | null = null;
+
+  /**
+   * @param run runs a script in the work folder
+   * @param links a folder there
+   */
+  constructor(run: (script: string) => Promise<Buffer>, links: string) {
+    this.#run = run;
+    this.#links = links;
+  }
+
+  get exist(): boolean {
+    return this.#all.size > 0;
+  }
+
+  /** Watches these files, and the earlier ones in the same scope. All paths are relative to the project. */
+  async watch(paths: readonly string[], scope: string): Promise<void> {
+    for (const path of paths) this.#all.add(path);
+    const watched = [...this.#all].filter((path) => isInScope(path, scope));
+    if (watched.length === 0) return;
+    // Tests may have been running here while the script went on elsewhere.
+    await this.pause(scope);
+    const commands = [...Map.groupBy(watched, (path) => posix.dirname(path))].flatMap(([folder, some]) => {
+      const links = quote(`${this.#links}/${folder}/`);
+      return [
+        `mkdir -p ${quote(`${PROJECT}/${folder}`)} ${links}`,
+        ...forPaths('_create', PROJECT, some),
+        // A new time of change makes git read the file too.
+        ...forPaths('touch -c', PROJECT, some),
+        ...forPaths(`touch -c -a -t ${LONG_AGO.date}`, PROJECT, some),
+        ...forPaths('ln -f', PROJECT, some, links),
+      ];
+    });
+    const create = `_create() { for _path; do [ -e "$_path" ] || [ -L "$_path" ] || { true >"$_path" && printf '%s\\0' "$_path"; }; done; }`;
+    const created = await this.#run([create, ...commands].join('\n'));
+    for (const path of created.toString().split('\0').slice(0, -1))
+      this.#placeholders.add(path.slice(PROJECT.length + 1));
+  }
+
+  /** Stops watching the files in a scope, because further tests run there. */
+  async pause(scope: string): Promise<void> {
+    if (!this.exist) return;
+    const links = quote(posix.join(this.#links, scope));
+    const placeholders = [...this.#placeholders].filter((path) => isInScope(path, scope));
+    for (const path of placeholders) this.#placeholders.delete(path);
+    const script = [
+      `if [ -e bsd-stat ]; then set -- -f '%a %N'; else set -- -c '%X %n'; fi`,
+      `find ${links} -type f -exec stat "$@" {} +`,
+      `rm -rf ${links}`,
+      '_remove() { for _path; do [ -s "$_path" ] || rm -f "$_path"; done; }',
+      ...forPaths('_remove', PROJECT, placeholders),
+    ];
+    const listed = (await this.#run(script.join('\n'))).toString();
+    for (const [, seconds, link = ''] of listed.matchAll(/^(\d+) (.+)$/gm))
+      if (Number(seconds) > LONG_AGO.beforeSeconds) this.#firstRead ??= posix.relative(this.#links, link);
+  }
+
+  /** Stops watching. @returns a file that the script has read, or null */
+  async findRead(): Promise<string | null> {
+    await this.pause('.');
+    return this.#firstRead;
+  }
+}

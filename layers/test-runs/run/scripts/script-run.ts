@@ -1,0 +1,236 @@
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { join, posix } from 'node:path';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { type DispatchContext, noticeWhole, stepsOf } from '../dispatch/dispatch-tests.ts';
+import { testOfCommand, wholeNotice } from '../frameworks/commands/whole-command.ts';
+import type { Framework, Script, Step } from '../frameworks/common/framework.ts';
+import { NotDivided } from '../frameworks/common/not-divided.ts';
+import type { CopyWorkspace } from '../workers/copy-workspace.ts';
+import { type FinishedStep, type Slot, type StepControl, withMethods } from '../workers/workspace.ts';
+import { DividedStart, NoTests } from './divided-start.ts';
+import { HeldScript } from './held-script.ts';
+import type { Answer } from './hooks.ts';
+import { Labels } from './labels.ts';
+import { ScriptWorkers } from './script-workers.ts';
+import { type Start, textOf } from './start.ts';
+
+export interface ScriptRunOptions {
+  readonly context: DispatchContext;
+  /** The script as a command that runs whole. */
+  readonly framework: Framework;
+  readonly script: Script;
+  /** The folder of the script, relative to the root of the project. */
+  readonly cwd: string;
+  /** Those of one pool. There is at least one. */
+  readonly slots: readonly Required<Slot<CopyWorkspace>>[];
+}
+
+/** What the first worker has learned about a start. It holds for all attempts of the script. */
+interface Decision {
+  /** Null: the tests were stopped, because the script had ended. */
+  readonly answer: Answer | null;
+  readonly divided?: DividedStart;
+  /** Why the framework runs its tests itself. */
+  readonly obstacle?: NotDivided;
+}
+
+/**
+ * A script in one pool. To the scheduler it is one test, which the first worker runs. Each start of a framework in it is
+ * held while its tests are divided, and then ends with their verdict. So the script decides what that verdict means.
+ */
+export class ScriptRun implements AsyncDisposable {
+  /** Resolves when the script has turned out to run whole. */
+  readonly isWhole: Promise<void>;
+  readonly #options: ScriptRunOptions;
+  readonly #workers: ScriptWorkers;
+  readonly #labels = new Labels();
+  /** By the keys of the starts. */
+  readonly #decisions = new Map<string, Promise<Decision>>();
+  readonly #divided = new Map<string, DividedStart>();
+  readonly #becomesWhole = Promise.withResolvers<void>();
+  /** Stops the tests of open starts. They outlive the loss of the first worker, but not the end of its script. */
+  #stopTests = new AbortController();
+  /** `settled`: another attempt would add nothing. `whole`: further attempts hold no start. */
+  #state: 'dividing' | 'settled' | 'whole' = 'dividing';
+  #hasPassed = false;
+  #hasNoTests = false;
+
+  constructor(options: ScriptRunOptions) {
+    const { context, framework, script, slots } = options;
+    this.#options = options;
+    this.isWhole = this.#becomesWhole.promise;
+    this.#workers = new ScriptWorkers(slots, {
+      steps: stepsOf(context, framework),
+      step: () => framework.run([testOfCommand(script.id)]),
+      repeatsTests: context.settings.strategies.repetition !== undefined,
+      onError: (error) => this.#workers.first?.fail(error),
+    });
+  }
+
+  /** The starts whose tests have been listed. */
+  get divided(): readonly DividedStart[] {
+    return [...this.#divided.values()].filter(({ scheduler }) => scheduler !== null);
+  }
+
+  /** Whether the script has ended with 0, whatever its tests did. */
+  get hasPassed(): boolean {
+    return this.#hasPassed;
+  }
+
+  /** Whether all frameworks that it has started have no tests. */
+  get hasNoTests(): boolean {
+    return this.#hasNoTests;
+  }
+
+  /** A slot whose worker runs the script with its starts held. */
+  leading(slot: Slot<CopyWorkspace>): Slot {
+    return {
+      ...slot,
+      open: async (signal, onPlaced) => {
+        const copy = await slot.open(signal, onPlaced);
+        return withMethods(copy, {
+          // The other steps of this worker only set it up and list its one test.
+          run: (step, ...rest) => (step.showsOutput ? this.#attempt(copy, step, ...rest) : copy.run(step, ...rest)),
+        });
+      },
+    };
+  }
+
+  /** Returns when the results are final. */
+  async stopTests(): Promise<void> {
+    this.#stopTests.abort();
+    for (const [key, decision] of this.#decisions) {
+      const { answer } = await decision.catch(() => ({ answer: null }));
+      if (answer === null) this.#decisions.delete(key);
+    }
+    this.#stopTests = new AbortController();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#workers[Symbol.asyncDispose]();
+  }
+
+  async #attempt(copy: CopyWorkspace, step: Step, folder: string, control: StepControl): Promise<FinishedStep> {
+    if (this.#state === 'whole') return await copy.run(step, folder, control);
+    if (this.#state === 'settled') {
+      await writeFile(join(folder, 'command.exit'), '0\n');
+      return { exitCode: 0, output: '', folder, root: copy.work };
+    }
+    const script: HeldScript = new HeldScript(copy, (start) => {
+      this.#answer(script, start).catch((error: unknown) => script.fail(error));
+    });
+    this.#workers.first = script;
+    const ran = await script.run(step, folder, control).finally(() => (this.#workers.first = null));
+    await this.stopTests();
+    if (this.divided.length === 0) {
+      if (ran.exitCode !== null) await this.#noteWhole(ran.exitCode);
+      return ran;
+    }
+    const hasFailedTests = this.divided.some(({ scheduler }) => scheduler?.conclusion() === 'failed');
+    const doubt = ran.exitCode === null ? null : await doubtAbout(script, ran.exitCode !== 0 && !hasFailedTests);
+    if (doubt !== null) {
+      this.#notify(`\`${this.#options.script.id}\` runs again as one test on one worker, because ${copy.mask(doubt)}`);
+      this.#divided.clear();
+      await Promise.all([this.#stopDividing(), copy.reset(control.signal), emptyFolder(folder)]);
+      control.pauseLimits?.(false);
+      return await copy.run(step, folder, control);
+    }
+    this.#hasPassed = ran.exitCode === 0;
+    const isExplained = ran.exitCode !== null && !this.#hasPassed && hasFailedTests;
+    if (this.#hasPassed || isExplained) this.#state = 'settled';
+    // The batches have returned their own files, and those of the other steps are not results of tests.
+    const files = ran.files && { files: { ...ran.files, written: [], deleted: [] } };
+    return { ...ran, ...files, ...(isExplained && { exitCode: 0, isFailureExplained: true }) };
+  }
+
+  async #noteWhole(exitCode: number): Promise<void> {
+    const decisions = await Promise.all(this.#decisions.values());
+    const obstacles = decisions.flatMap(({ obstacle }) => obstacle ?? []);
+    // A script that has failed may not have got as far as its tests.
+    const hint = exitCode === 0 ? '; --framework or --list can divide it' : '';
+    if (obstacles.length === 0)
+      this.#notify(wholeNotice(this.#options.script.id, `it has started no known framework${hint}`));
+    this.#hasNoTests = obstacles.length > 0 && obstacles.every((obstacle) => obstacle instanceof NoTests);
+    await this.#stopDividing();
+  }
+
+  async #stopDividing(): Promise<void> {
+    noticeWhole(this.#options.context, 'it');
+    this.#state = 'whole';
+    await this.#workers[Symbol.asyncDispose]();
+    this.#becomesWhole.resolve();
+  }
+
+  async #answer(script: HeldScript, start: Start): Promise<void> {
+    const decision = this.#decisions.get(start.key) ?? this.#decide(start, this.#stopTests.signal);
+    this.#decisions.set(start.key, decision);
+    this.#workers.update();
+    const { answer, divided } = await decision;
+    if (answer === null) return;
+    this.#workers.noteAnswer(start.key, answer);
+    if (divided !== undefined && script.held.has(start.key))
+      await script.partialFiles.watch(answer === 'run' ? [] : divided.filesPartialFor(script), divided.scope);
+    script.answer(start, answer);
+  }
+
+  async #decide(start: Start, signal: AbortSignal): Promise<Decision> {
+    const { context, script, cwd } = this.#options;
+    if (start.folder === null) return { answer: 'run' };
+    const folder = posix.relative(`/${cwd}`, `/${start.folder}`) || '.';
+    const text = context.secrets.mask(textOf(start));
+    let divided: DividedStart | undefined;
+    try {
+      const framework = await script.detect({ command: start.command, folder, env: start.env });
+      if (framework === null) return { answer: 'run' };
+      if (start.output === 'redirected') throw new NotDivided('the script may read its output');
+      if (this.#divided.size >= LIMITS.testStarts)
+        throw new NotDivided(`a script has at most ${LIMITS.testStarts} divided starts (testStarts)`);
+      if (start.engine !== null)
+        this.#notify(`one worker runs \`${text}\`, because others would use ${start.engine} too; move that to --setup`);
+      const label = this.#divided.get(start.key)?.label ?? this.#labels.next(folder, text);
+      divided = new DividedStart({ start, framework, label, folder });
+      return { answer: await this.#divide(divided, signal), divided };
+    } catch (error) {
+      if (signal.aborted) return { answer: null };
+      if (!(error instanceof NotDivided)) throw error;
+      const place = folder === '.' ? '' : ` in ${folder}`;
+      this.#notify(`\`${text}\`${place} runs as one test on one worker, because ${error.message}`);
+      return { answer: 'run', obstacle: error, ...(divided && { divided }) };
+    }
+  }
+
+  async #divide(divided: DividedStart, signal: AbortSignal): Promise<Answer | null> {
+    const { context } = this.#options;
+    const onScheduled: DispatchContext['onScheduled'] = (scheduler) => {
+      context.onScheduled(scheduler);
+      this.#workers.update();
+    };
+    this.#divided.set(divided.start.key, divided);
+    try {
+      const scheduler = await divided.run({ ...context, onScheduled }, this.#workers.open(divided), signal);
+      if (signal.aborted) return null;
+      return scheduler.conclusion() === 'passed' ? 0 : 1;
+    } finally {
+      this.#workers.close(divided);
+    }
+  }
+
+  #notify(text: string): void {
+    this.#options.context.onEvent({ kind: 'notice', text });
+  }
+}
+
+/**
+ * Why the exit code of a script may differ from the one that it would have had alone, or null.
+ * @param hasFailedItself it has failed although its tests have passed
+ */
+async function doubtAbout({ partialFiles }: HeldScript, hasFailedItself: boolean): Promise<string | null> {
+  const path = await partialFiles.findRead();
+  if (path !== null) return `it reads ${path}, of which each batch has written only its own part`;
+  return hasFailedItself && partialFiles.exist ? 'it has failed, and may need files that its tests write' : null;
+}
+
+async function emptyFolder(folder: string): Promise<void> {
+  await rm(folder, { recursive: true, force: true });
+  await mkdir(folder);
+}

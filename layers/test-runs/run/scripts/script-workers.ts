@@ -1,0 +1,174 @@
+import { withTimeout } from '../../../../src/async/with-timeout.ts';
+import { abortable, Condition } from '../../../../src/async/wait.ts';
+import { GRACE_MS } from '../dispatch/dispatcher.ts';
+import type { CopyWorkspace } from '../workers/copy-workspace.ts';
+import { type Site, type Slot, withMethods, type Workspace } from '../workers/workspace.ts';
+import type { DividedStart } from './divided-start.ts';
+import type { HeldScript } from './held-script.ts';
+import { Helper, type HelperDependencies } from './helper.ts';
+import type { Answer } from './hooks.ts';
+
+/** One worker, which takes part in one start at a time. */
+interface Seat {
+  readonly name: string;
+  /** Null: this is the first worker. */
+  readonly helper: Helper | null;
+  /** The starts that wait for this worker. */
+  readonly wantedBy: Set<DividedStart>;
+  worksOn: DividedStart | null;
+}
+
+/** Lends the workers of one pool to the open starts of a script, and moves the helpers on to those starts. */
+export class ScriptWorkers implements AsyncDisposable {
+  /** The script whose exit code counts. Null between its attempts. */
+  first: HeldScript | null = null;
+  /** What the first worker has been told, by the keys of its starts. */
+  readonly #answers = new Map<string, Answer>();
+  readonly #open = new Set<DividedStart>();
+  readonly #seats: readonly Seat[];
+  readonly #pool: string;
+  readonly #repeatsTests: boolean;
+  readonly #changed = new Condition();
+  readonly #stop = new AbortController();
+
+  /**
+   * @param slots all slots of the pool, with their names. The caller opens the first
+   * @param options `repeatsTests`: a single test may run on several workers
+   */
+  constructor(
+    slots: readonly Required<Slot<CopyWorkspace>>[],
+    options: Omit<HelperDependencies, 'signal' | 'onChange'> & { readonly repeatsTests: boolean },
+  ) {
+    const dependencies = { ...options, signal: this.#stop.signal, onChange: () => this.update() };
+    this.#pool = slots[0]?.pool ?? '';
+    this.#repeatsTests = options.repeatsTests;
+    this.#seats = slots.map((slot, at) => ({
+      name: slot.name,
+      helper: at === 0 ? null : new Helper(slot, dependencies),
+      wantedBy: new Set(),
+      worksOn: null,
+    }));
+  }
+
+  /** @returns the workers for a start, until `close` is called */
+  open(divided: DividedStart): Site {
+    for (const other of this.#open) {
+      // Nothing shows which of two equal starts a helper has reached, and they may differ in their variables.
+      if (other.start.call === divided.start.call) other.needsFirstWorker = divided.needsFirstWorker = true;
+    }
+    this.#open.add(divided);
+    const seats = divided.needsFirstWorker ? this.#seats.slice(0, 1) : this.#seats;
+    for (const { helper } of seats) helper?.prepare();
+    this.update();
+    const slots = seats.map((seat) => this.#slotOf(seat, divided));
+    return { pools: [this.#pool], slots, mainSlot: slots[0] };
+  }
+
+  close(divided: DividedStart): void {
+    this.#open.delete(divided);
+    this.update();
+  }
+
+  /** Helpers get the same answer when they have to pass this start. */
+  noteAnswer(key: string, answer: Answer): void {
+    this.#answers.set(key, answer);
+    this.update();
+  }
+
+  /**
+   * A helper passes a divided start only on its way to an open one. So it runs no step that the first worker has not run,
+   * and never those after the last tests.
+   */
+  update(): void {
+    if (this.#stop.signal.aborted) return this.#changed.notify();
+    const shared = [...this.#open].filter(({ needsFirstWorker }) => !needsFirstWorker);
+    const isRepeated = this.#repeatsTests && shared.some(({ scheduler }) => scheduler !== null);
+    const demand = isRepeated ? Infinity : shared.reduce((sum, { units }) => sum + units, 0);
+    for (const [at, { helper }] of this.#seats.entries()) {
+      if (at < demand) helper?.call();
+      const script = helper?.script;
+      if (!script) continue;
+      const isBehind = at < demand && shared.some(({ start }) => !script.held.has(start.key));
+      for (const start of script.held.values()) {
+        const answer = this.#answers.get(start.key);
+        if (answer === 'run' || (answer !== undefined && isBehind)) script.answer(start, answer);
+      }
+    }
+    this.#changed.notify();
+  }
+
+  /** Stops the helpers. A frozen machine does not delay that for long. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stop.abort();
+    await withTimeout(Promise.all(this.#seats.map(async ({ helper }) => await helper?.ended())), GRACE_MS);
+  }
+
+  #slotOf(seat: Seat, divided: DividedStart): Slot {
+    return {
+      pool: this.#pool,
+      name: seat.name,
+      open: async (signal, onPlaced) => {
+        seat.wantedBy.add(divided);
+        try {
+          return await this.#enter(seat, divided, { signal, onPlaced });
+        } finally {
+          seat.wantedBy.delete(divided);
+          this.update();
+        }
+      },
+    };
+  }
+
+  async #enter(
+    seat: Seat,
+    divided: DividedStart,
+    { signal, onPlaced }: { readonly signal: AbortSignal; readonly onPlaced: () => void },
+  ): Promise<Workspace> {
+    for (;;) {
+      seat.helper?.throwIfLost();
+      // The first batches leave a share for a helper that is on its way.
+      if (seat.helper?.isCalled && seat.worksOn === null) onPlaced();
+      const script = this.#scriptOf(seat);
+      const start = script?.held.get(divided.start.key);
+      if (script && start && this.#nextFor(seat) === divided) {
+        seat.worksOn = divided;
+        const entered = await script.enter(start, divided.scope, signal).catch((error: unknown) => {
+          seat.worksOn = null;
+          throw error;
+        });
+        return this.#lend(seat, divided, divided.follow(entered, script));
+      }
+      await abortable(this.#changed.next(), signal);
+    }
+  }
+
+  #lend(seat: Seat, divided: DividedStart, workspace: Workspace): Workspace {
+    return withMethods(workspace, {
+      // The steps of a helper may have caused the failure, as by emptying a shared database. A retry waits for them.
+      reset: async (signal) => {
+        while (divided.hasFailure && this.#seats.some(({ helper }) => helper?.isAdvancing))
+          await abortable(this.#changed.next(), signal);
+        await workspace.reset(signal);
+      },
+      [Symbol.asyncDispose]: async () => {
+        await workspace[Symbol.asyncDispose]();
+        seat.worksOn = null;
+        this.update();
+      },
+    });
+  }
+
+  /** Of the starts that a free worker can take part in, the one that has the fewest workers. */
+  #nextFor(seat: Seat): DividedStart | undefined {
+    if (seat.worksOn !== null) return undefined;
+    const workersOf = (divided: DividedStart): number => this.#seats.filter((one) => one.worksOn === divided).length;
+    return [...seat.wantedBy]
+      .filter(({ start }) => this.#scriptOf(seat)?.held.has(start.key))
+      .filter(({ needsFirstWorker }) => seat.helper === null || !needsFirstWorker)
+      .toSorted((a, b) => workersOf(a) - workersOf(b))[0];
+  }
+
+  #scriptOf({ helper }: Seat): HeldScript | null {
+    return helper === null ? this.first : helper.script;
+  }
+}

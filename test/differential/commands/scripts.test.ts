@@ -1,0 +1,214 @@
+import { chmodSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test, vi } from 'vitest';
+import { needs } from '../../support/needs/needs.ts';
+import { PYTHON } from '../../support/needs/tools-folder.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
+import { nodeTests } from './printed-cases.ts';
+import { meeting, packageWith, runScript } from './run-script.ts';
+
+const PASSING = { 'a.test.js': nodeTests({ a: 'true' }), 'b.test.js': nodeTests({ b: 'true' }) };
+const FAILING = { ...PASSING, 'b.test.js': nodeTests({ b: 'false' }) };
+const MEETING = { 'a.test.js': meeting('a'), 'b.test.js': meeting('b') };
+const BOTH = ['a.test.js#a passed', 'b.test.js#b passed'];
+/** Passes from its second run on. */
+const FLAKY = `{ [ -e "$SHARED/tried" ] || ! : >"$SHARED/tried"; }`;
+const note = (text: string): string => `echo ${text} >>"$SHARED/log"`;
+const writing = (name: string, text: string): string => `require('node:fs').appendFileSync('${name}', '${text}');`;
+
+describe('the script decides what the verdict of its tests means', () => {
+  test('a failure keeps it from going on, and is not repeated by it', async () => {
+    const run = await runScript({ ...FAILING, run: `node --test && ${note('deployed')}` }, 'sh run');
+    expect([run.code, run.log, run.cases]).toEqual([1, [], ['a.test.js#a passed', 'b.test.js#b failed']]);
+    expect(run.report.cases.at(-1)?.attempts).toHaveLength(3);
+  });
+
+  test('a failure that it ignores does not fail the run', async () => {
+    const run = await runScript({ ...FAILING, run: 'node --test || true' }, 'sh run');
+    expect([run.code, run.cases]).toEqual([0, ['a.test.js#a passed', 'b.test.js#b skipped']]);
+  });
+
+  test('its own failure after the tests fails the run, and its retries do not repeat the tests', async () => {
+    const run = await runScript({ ...PASSING, run: 'node --test && exit 3' }, 'sh run');
+    expect([run.code, run.cases]).toEqual([1, [...BOTH, 'sh run#sh run failed']]);
+    expect(run.report.cases.map(({ attempts }) => attempts.length)).toEqual([1, 1, 3]);
+  });
+
+  test('its own failure can be flaky', async () => {
+    const run = await runScript({ ...PASSING, run: `node --test && ${FLAKY}` }, 'sh run');
+    expect([run.code, run.cases]).toEqual([0, [...BOTH, 'sh run#sh run flaky']]);
+  });
+
+  test('a quarantined failure lets it go on, also under the label with the command', async () => {
+    const files = { ...FAILING, run: `node --test && ${note('after')}` };
+    const known = join((await projectFolder({ known: '[node --test] b.test.js#b' })).path, 'known');
+    const run = await runScript(files, 'sh run', ['--quarantine', known]);
+    expect([run.code, run.log], run.printed).toEqual([0, ['after']]);
+  });
+
+  test('tests that it does not wait for are not reported as passed', async () => {
+    const files = {
+      'a.test.js': `${writing('began', '')} setInterval(() => {}, 1000);`,
+      run: 'node --test & until [ -e began ]; do sleep 0.1; done',
+    };
+    const run = await runScript(files, 'sh run');
+    expect([run.code, run.cases]).toEqual([3, ['a.test.js#a.test.js notRun']]);
+  });
+
+  test('--count repeats the tests, but not the script', async () => {
+    const files = { ...PASSING, run: `node --test && ${note('after')}` };
+    const run = await runScript(files, 'sh run', ['--count', '3']);
+    expect([run.code, run.log]).toEqual([0, ['after']]);
+    expect(run.report.cases.map(({ attempts }) => attempts.length)).toEqual([3, 3]);
+  });
+});
+
+describe('other workers', () => {
+  test('repeat the steps before and between the tests, but not those after them', async () => {
+    const check = `env.MODE === 'x y' && !env.HOME && fs.existsSync('../built')`;
+    const files = {
+      ...MEETING,
+      'sub/c.spec.js': meeting('c', check, 'second'),
+      'sub/d.spec.js': meeting('d', check, 'second'),
+      run: `${note('before')}; node --test; ${note('between')}; mkdir built; cd sub; unset HOME
+MODE='x y' node --test *.spec.js; ${note('after')}`,
+    };
+    const run = await runScript(files, 'sh run');
+    expect(run.cases, run.printed).toEqual(['[sub] c.spec.js#c passed', '[sub] d.spec.js#d passed', ...BOTH]);
+    expect(run.log).toEqual(['before', 'before', 'between', 'between', 'after']);
+  });
+
+  test.each([
+    ['no framework', 'true'],
+    ['one file', 'node --test a.test.js'],
+    ['tests that cannot be divided', 'node --test --test-shard=1/1'],
+  ])('do not run a script that starts %s', async (_, command) => {
+    const run = await runScript({ ...PASSING, run: `${note('before')}; ${command}` }, 'sh run');
+    expect([run.code, run.log]).toEqual([0, ['before']]);
+  });
+
+  test('do not run a script that uses a container engine', async () => {
+    const { path } = await projectFolder({ docker: `#!/bin/sh\n${note('$1')}` });
+    chmodSync(join(path, 'docker'), 0o755);
+    vi.stubEnv('PATH', `${path}:${process.env['PATH']}`);
+    const run = await runScript({ ...PASSING, run: 'docker up && node --test && docker down' }, 'sh run');
+    vi.unstubAllEnvs();
+    expect([run.cases, run.log]).toEqual([BOTH, ['up', 'down']]);
+    expect(run.printed).toContain('because others would use docker too');
+  });
+
+  test('leave the tests to the first one if their script fails', async () => {
+    const waiting = `require('node:test')('a', async () => {
+  while (!require('node:fs').existsSync(process.env.SHARED + '/failed')) await require('node:timers/promises').setTimeout(20);
+});`;
+    const run = `[ $QUORATE_TEST_WORKER = 1 ] || { : >"$SHARED/failed"; exit 1; }; node --test`;
+    const { code, cases } = await runScript({ ...PASSING, 'a.test.js': waiting, run }, 'sh run');
+    expect([code, cases]).toEqual([0, BOTH]);
+  });
+});
+
+describe('files', () => {
+  const LOGGING = {
+    'a.test.js': meeting('a', `!fs.appendFileSync('out.log', env.QUORATE_TEST_WORKER === '1' ? '' : 'leak')`),
+    'b.test.js': meeting('b', `!fs.appendFileSync('out.log', env.QUORATE_TEST_WORKER === '1' ? '' : 'leak')`),
+  };
+
+  test.each(['! grep leak out.log', 'mv out.log moved; ! grep leak moved; rm moved'])(
+    'a script that reads what several batches wrote runs again whole: %s',
+    async (check) => {
+      const run = await runScript({ ...LOGGING, run: `node --test; ${note('after')}; ${check}` }, 'sh run');
+      expect(run.printed).toContain('runs again as one test on one worker, because it reads out.log');
+      expect(run.log).toEqual(['after', 'after']);
+    },
+  );
+
+  test('a script that fails for the lack of such a file runs again whole', async () => {
+    const files = { 'a.test.js': writing('a.out', 'a'), 'b.test.js': writing('a.out', 'b') };
+    const check = `[ "$(find a.out -size +0)" ] && [ -e "$SHARED/tried" ] || ! : >"$SHARED/tried"`;
+    const run = await runScript({ ...files, run: `node --test; ${check}` }, 'sh run', ['--retries', '0']);
+    expect(run.code, run.printed).toBe(0);
+    expect(run.printed).toContain('may need files that its tests write');
+  });
+
+  test('a script that leaves such files alone runs once, also with further tests', async () => {
+    const run = await runScript({ ...LOGGING, run: `node --test && node --test && ${note('after')}` }, 'sh run');
+    expect([run.code, run.cases.length, run.log], run.printed).toEqual([0, 4, ['after']]);
+  });
+
+  test('a retry finds what the script has built, but not what the failed test has left', async () => {
+    const body = `const fs = require('node:fs'), had = fs.existsSync('baseline');
+fs.appendFileSync(process.env.SHARED + '/log', fs.readFileSync('built', 'utf8'));
+fs.writeFileSync('baseline', ''); fs.writeFileSync('built', 'damaged');
+require('node:test')('a', () => require('node:assert')(had));`;
+    const run = await runScript({ 'a.test.js': body, run: 'echo fresh >built; node --test' }, 'sh run');
+    expect([run.code, run.log]).toEqual([1, ['fresh', 'fresh', 'fresh']]);
+  });
+});
+
+describe('a framework runs its tests itself', () => {
+  test.each([
+    'node --test | grep -v deprecated >/dev/null; ! node --test | grep deprecated',
+    'node --test >out; ! grep deprecated out',
+    `node -e "process.exit(+/deprecated/.test(require('child_process').execSync('node --test')))"`,
+  ])('if the script reads its output: %s', async (script) => {
+    const run = await runScript({ 'a.test.js': `console.log('deprecated')`, ...packageWith(script) }, 'npm test');
+    expect(run.code).toBe(1);
+    expect(run.printed).toContain('because the script may read its output');
+  });
+
+  test('if it has none, and the run then ends as one without tests', needs('pytest'), async () => {
+    const files = { run: `${PYTHON} -m pytest` };
+    expect((await runScript(files, 'sh run')).code).toBe(5);
+  });
+});
+
+describe('the hooks', () => {
+  const unittest = (name: string): string => `import os, time, unittest, found
+class A(unittest.TestCase):
+    def test_${name}(self):
+        folder = os.environ["SHARED"] + "/meeting/"
+        os.makedirs(folder + os.environ["QUORATE_TEST_WORKER"], exist_ok=True)
+        while len(os.listdir(folder)) < 2: time.sleep(0.02)`;
+
+  test('find Node if the script replaces NODE_OPTIONS, and leave that as it is', async () => {
+    const check = `env.NODE_OPTIONS.trim() === '--no-warnings' && !env.PATH.includes('/starts/')`;
+    const files = { 'a.test.js': meeting('a', check), 'b.test.js': meeting('b', check) };
+    const run = await runScript({ ...files, ...packageWith('NODE_OPTIONS=--no-warnings node --test') }, 'npm test');
+    expect(run.cases, run.printed).toEqual(BOTH);
+  });
+
+  test('find Python behind make if a recipe replaces PYTHONPATH', needs('make', 'python'), async () => {
+    const files = {
+      Makefile: 'include other.mk\ntest: export PYTHONPATH = $(wildcard sr*)\n',
+      'other.mk': 'test:\n\tpython3 -W error -m unittest $(abspath test_a.py) test_b.py\n',
+      'src/found.py': '',
+      'test_a.py': unittest('a'),
+      'test_b.py': unittest('b'),
+    };
+    const run = await runScript(files, 'make test');
+    expect(run.cases, run.printed).toEqual(['test_a.A#test_a passed', 'test_b.A#test_b passed']);
+  });
+
+  test('find Go, whose merged profile a later step reads', needs('go'), async () => {
+    const source = (name: string) => ({
+      [`${name}/${name}.go`]: `package ${name}\nfunc F() int { return 1 }`,
+      [`${name}/${name}_test.go`]: `package ${name}\nimport "testing"\nfunc TestF(t *testing.T) { F() }`,
+    });
+    const run = `go test -coverprofile=c.out ./... && go tool cover -func=c.out | wc -l >>"$SHARED/log"`;
+    const { cases, log, printed } = await runScript(
+      { 'go.mod': 'module m', ...source('a'), ...source('b'), run },
+      'sh run',
+    );
+    expect([cases, log], printed).toEqual([['m/a#TestF passed', 'm/b#TestF passed'], ['3']]);
+  });
+
+  test('return the snapshots of a start that updates them', needs('jest'), async () => {
+    const files = {
+      ...packageWith('mkdir dist && : >dist/built && jest -u'),
+      'a.test.js': `test('a', () => expect(1).toMatchSnapshot())`,
+    };
+    const { path, printed } = await runScript(files, 'npm test');
+    expect(readFileSync(join(path, '__snapshots__/a.test.js.snap'), 'utf8'), printed).toContain('`1`');
+    expect(() => readFileSync(join(path, 'dist/built'))).toThrow(/ENOENT/);
+  });
+});
