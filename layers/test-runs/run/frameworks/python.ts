@@ -1,7 +1,7 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Test } from '../../../../src/testing/test.ts';
-import type { Configured, Framework, FrameworkRequest, Step } from './common/framework.ts';
+import type { Configured, FinalPart, Framework, FrameworkRequest, Step } from './common/framework.ts';
 import { findProgram, type Invocation, shellWords } from './common/invocation.ts';
 import { NotDivided, type Observer } from './common/not-divided.ts';
 import { readList, readResults } from './common/plugin-events.ts';
@@ -11,6 +11,10 @@ const MODULES = {
   'quorate_batch.py': readFileSync(new URL('./plugins/python/quorate_batch.py', import.meta.url), 'utf8'),
   'quorate_cases.py': readFileSync(new URL('./plugins/python/quorate_cases.py', import.meta.url), 'utf8'),
   'quorate_coverage.py': readFileSync(new URL('./plugins/python/quorate_coverage.py', import.meta.url), 'utf8'),
+  'quorate_coverage_data.py': readFileSync(
+    new URL('./plugins/python/quorate_coverage_data.py', import.meta.url),
+    'utf8',
+  ),
   'quorate_django.py': readFileSync(new URL('./plugins/python/quorate_django.py', import.meta.url), 'utf8'),
   'quorate_hooks.py': readFileSync(new URL('./plugins/python/quorate_hooks.py', import.meta.url), 'utf8'),
   'quorate_listing.py': readFileSync(new URL('./plugins/python/quorate_listing.py', import.meta.url), 'utf8'),
@@ -25,7 +29,8 @@ const MODULES = {
 const FIND_MODULES = 'export PYTHONPATH="$QUORATE_TEST_IN${PYTHONPATH:+:$PYTHONPATH}"';
 const TOX_METADATA = `(cd "$QUORATE_TEST_IN" && mkdir -p quorate_tox-1.dist-info && cd quorate_tox-1.dist-info &&
 printf 'Name: quorate_tox\\nVersion: 1\\n' >METADATA && printf '[tox]\\nquorate = quorate_tox\\n' >entry_points.txt)`;
-const COVERAGE_RUN = 'export QUORATE_TEST_COVERAGE_RUN=1 COVERAGE_FILE="$QUORATE_TEST_IN/.coverage"';
+const COVERAGE_RUN = 'export QUORATE_TEST_COVERAGE_RUN=1';
+const OWN_DATA_FILE = 'export COVERAGE_FILE="$QUORATE_TEST_IN/.coverage"';
 const PRINT_NOTES = 'cat "$QUORATE_TEST_OUT/notes" 2>/dev/null';
 const SEEDS = 2 ** 32;
 /** Of the table of the coverage, in the output of the final check. */
@@ -79,28 +84,37 @@ export async function detectDjango(request: FrameworkRequest): Promise<Framework
 function pythonFramework(
   name: string,
   found: Invocation | null,
-  { command, split, env, needsList }: FrameworkRequest,
+  { command, split, env, needsList, isFollowed }: FrameworkRequest,
 ): Omit<Framework, 'startupMs'> {
   const { program = [], args = [] } = found ?? {};
   if (program.some((word) => /^-[bBdOPqsuv]*[IES]/.test(word)))
     throw new NotDivided('Python loads no plugin with -I, -E or -S');
   const flags = ` ${args.join(' ')} ${env?.['PYTEST_ADDOPTS'] ?? ''} `;
   const common = { split, updates: UPDATES.test(flags), seed: randomInt(SEEDS), run: randomUUID().replaceAll('-', '') };
-  const script = [
+  const isMeasured = findProgram(program, /^(-m|python3-)?coverage[-\d.]*$/) !== null;
+  const withUsersDataFile = [
     // Parameters that come from a set must have the same order in all batches.
     `${FIND_MODULES} QUORATE_TEST_PYTHON=${name} PYTHONHASHSEED="\${PYTHONHASHSEED:-${common.seed}}"`,
-    ...(findProgram(program, /^(-m|python3-)?coverage[-\d.]*$/) === null ? [] : [COVERAGE_RUN]),
+    ...(isMeasured ? [COVERAGE_RUN] : []),
     withOwnPath(command),
   ].join('\n');
+  const script = isMeasured ? `${OWN_DATA_FILE}\n${withUsersDataFile}` : withUsersDataFile;
   let listed = new Map<string, readonly Test[]>();
   let configured: Configured = {};
   let isOneUnit = false;
-  const requestFor = (step: 'list' | 'batch' | 'conclude', batch: readonly Test[] = []): string => {
+  const requestFor = (step: 'list' | 'batch' | 'conclude' | 'report', batch: readonly Test[] = []): string => {
     const ids = new Set(batch.map(({ id }) => id));
     const siblings = [...new Set(batch.map(familyOf))].flatMap((family) => listed.get(family) ?? []);
     const excluded = siblings.flatMap(({ id }) => (ids.has(id) ? [] : id));
     const tests = batch.map(({ id, unit }) => ({ id, unit }));
-    return JSON.stringify({ ...common, step, needsList, isOneUnit, tests, excluded });
+    return JSON.stringify({ ...common, step, needsList, isFollowed, isOneUnit, tests, excluded });
+  };
+  const lastStep = (task: 'conclude' | 'report', parts: readonly FinalPart[]): Step | null => {
+    const data = parts.flatMap((part, at) => Object.entries(part).map(([file, text]) => [`${at}-${file}`, text]));
+    if (data.length === 0) return null;
+    const files = { ...Object.fromEntries(data), ...MODULES, 'request.json': requestFor(task) };
+    const step: Step = isFollowed ? { script: withUsersDataFile, files, writesReports: true } : { script, files };
+    return withReasonFirst(step, PRINT_NOTES, CONCLUSION_LINES);
   };
   const environments = program.flatMap((word) => /^(?:\.\/)?(\.?\w[\w.-]*)\/bin\//.exec(word)?.[1] ?? []);
   // hatch runs a command once for each environment of a matrix.
@@ -127,11 +141,8 @@ function pythonFramework(
     configured: () => configured,
     ...(startsOnce && { select: (tests) => requestFor('batch', tests) }),
     run: (tests) => ({ script, files: { ...MODULES, 'request.json': requestFor('batch', tests) } }),
-    conclude(parts) {
-      const data = parts.flatMap((part, at) => Object.entries(part).map(([file, text]) => [`${at}-${file}`, text]));
-      const files = { ...Object.fromEntries(data), ...MODULES, 'request.json': requestFor('conclude') };
-      return data.length === 0 ? null : withReasonFirst({ script, files }, PRINT_NOTES, CONCLUSION_LINES);
-    },
+    conclude: (parts) => lastStep('conclude', parts),
+    ...(isFollowed && { report: (parts) => lastStep('report', parts) }),
     readResults,
   };
 }

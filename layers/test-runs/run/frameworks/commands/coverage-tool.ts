@@ -20,9 +20,10 @@ const SETTINGS = 'package.json .c8rc .c8rc.json .nycrc .nycrc.json .nycrc.yml .n
 /** Batches do not save the coverage of dependencies, and that of our plugins must not count. */
 const COUNTS_OTHER_FILES = /allow-?external|exclude-?node-?modules|!\S*node_modules/i;
 
+const CHECKS: Flags = { '--100': 0, '--checkCoverage': 0 };
+const NO_CHECKS = '--100=false --check-coverage=false';
 const REPLACED: Flags = {
-  '--100': 0,
-  '--checkCoverage': 0,
+  ...CHECKS,
   '--cache': 0,
   '--reporter': 1,
   '-r': 1,
@@ -34,7 +35,7 @@ const REPLACED: Flags = {
   '-t': 1,
 };
 const IN_BATCH = [
-  '--100=false --check-coverage=false --cache=false --reporter=lcovonly',
+  `${NO_CHECKS} --cache=false --reporter=lcovonly`,
   '--report-dir="$QUORATE_TEST_IN/tool-report" --temp-directory="$QUORATE_TEST_IN/tool-data"',
 ].join(' ');
 const RETURN_LCOV = `lcov=$QUORATE_TEST_IN/tool-report/lcov.info
@@ -71,10 +72,14 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
   const restore = `node "$QUORATE_TEST_IN/coverage-tool.cjs" ${name}`;
   // The branches of c8 differ from batch to batch, so only its own merge gives the right LCOV.
   const mergeLcov = `${tool(withoutFlags(flags, REPLACED))} ${IN_BATCH} ${restore}\n${RETURN_LCOV}`;
+  const asUser = {
+    conclude: `${tool(flags)} ${restore}`,
+    report: request.isFollowed ? `${tool(withoutFlags(flags, CHECKS))} ${NO_CHECKS} ${restore}` : '',
+  };
   const merged = (task: 'conclude' | 'report', parts: readonly FinalPart[]): Step => {
     const saved = parts.flatMap((part) => part[DATA] ?? []);
     const files = { ...Object.fromEntries(saved.map((text, at) => [`part-${at}`, text])), 'coverage-tool.cjs': PLUGIN };
-    const script = task === 'conclude' ? `${mergeLcov}\n${tool(flags)} ${restore}` : mergeLcov;
+    const script = `${mergeLcov}\n${asUser[task]}`;
     const own = withReasonFirst({ script, files, writesReports: true }, 'grep ^ERROR "$log"');
     const ofFramework = framework[task]?.(parts.map(({ [DATA]: _, ...rest }) => rest));
     return ofFramework ? joinSteps([own, ofFramework].map((step, key) => ({ key, step }))) : own;

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
-import { relative, resolve } from 'node:path';
+import { isAbsolute, relative, resolve } from 'node:path';
 import { quote } from '../../../../../src/base/text.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
@@ -13,6 +13,7 @@ import { IS_LOCAL, namedBuilds, withMovedBuild } from './cmake-build.ts';
 /** A program has the help text of the library, or loads it. */
 const SIGNATURE = /--gtest_list_tests|libgtest/;
 const REPLACED_FLAG = /^--gtest_(?:brief|color|print_time|output|fail_fast)\b/;
+const OUTPUT = '--gtest_output=';
 const ENVIRONMENT = `unset GTEST_BRIEF GTEST_COLOR GTEST_PRINT_TIME GTEST_OUTPUT GTEST_FAIL_FAST
 unset GTEST_TOTAL_SHARDS GTEST_SHARD_INDEX`;
 const EVENT = /\[ +(?<action>RUN|OK|FAILED|SKIPPED) +\] (?<id>[^\s,]+)(?:.* \((?<ms>\d+) ms\))?/;
@@ -49,13 +50,23 @@ export async function detectGoogleTest(request: FrameworkRequest): Promise<Frame
         throw new NotDivided('it lists no tests', { step: (whole) => moved({ script: shellWords(whole) }) });
       return tests.map((test) => (split === 'test' ? test : { ...test, unit: test.suite }));
     },
-    run: (tests) =>
-      moved({
-        script: logged(`${start} --gtest_flagfile="$QUORATE_TEST_IN/flags"`, 'gtest'),
+    run(tests) {
+      const step = moved({
+        script: logged(`${start} ${outputFlag(request)} --gtest_flagfile="$QUORATE_TEST_IN/flags"`, 'gtest'),
         files: { flags: `--gtest_filter=${tests.map(({ id }) => id).join(':')}\n` },
-      }),
+      });
+      return { ...step, script: `quorate_start=$PWD\n${step.script}` };
+    },
     readResults,
   };
+}
+
+/** Only a script can read the user's report. Its path is absolute, because the program may run in a further copy. */
+function outputFlag({ command, env, isFollowed }: FrameworkRequest): string {
+  const output = command.findLast((word) => word.startsWith(OUTPUT))?.slice(OUTPUT.length) ?? env?.['GTEST_OUTPUT'];
+  const [, format, path = `test_detail.${format}`] = /^(xml|json)(?::(.*))?$/s.exec(output ?? '') ?? [];
+  if (!isFollowed || format === undefined) return '';
+  return `${OUTPUT}${format}:${isAbsolute(path) ? '' : '"$quorate_start"/'}${quote(path)}`;
 }
 
 async function hasSignature(path: string): Promise<boolean> {

@@ -11,6 +11,7 @@ import { joinResults, withDetails } from '../common/transcript.ts';
 import { GoCommand } from './go-command.ts';
 import { type GoPackages, GoSelection, listPackages, listTests, packagesIn } from './go-listing.ts';
 import { explainCase, readGoEvents, readGoText } from './go-output.ts';
+import { mergeProfiles, SAVE_PROFILE } from './merge-profiles.ts';
 
 /** The names of the tests of one process. Linux allows 128 KiB in one argument. */
 const NAMES_BYTES = 64 * 1024;
@@ -33,7 +34,7 @@ interface Process {
 }
 
 export async function detectGo(request: FrameworkRequest): Promise<Framework | null> {
-  const { command, name, split, needsList, env = {} } = request;
+  const { command, name, split, needsList, isFollowed, env = {} } = request;
   const [program = '', verb, ...args] = command;
   if (verb !== 'test' || (name !== 'go' && !/^go(?:1\.[\w.]+|tip)?$/.test(basename(program)))) return null;
   const go = new GoCommand(program, args, env['GOFLAGS'] || storedFlags(env));
@@ -50,6 +51,7 @@ export async function detectGo(request: FrameworkRequest): Promise<Framework | n
     Object.entries(env).some(([key, value = '']) => UPDATE_VARIABLE.test(key) && !/^(?:false|0|)$/.test(value));
   const failsFast = go.flags.has('failfast') && !/^(?:0|f|false)$/i.test(go.flags.get('failfast') ?? '');
   const afterFailure = failsFast ? 'stops' : 'continues';
+  const writesProfile = isFollowed === true && Boolean(go.flags.get('coverprofile'));
   const seed = Date.now();
   let packages: GoPackages = new Map();
   let isCold = false;
@@ -69,8 +71,13 @@ export async function detectGo(request: FrameworkRequest): Promise<Framework | n
     },
     run(tests) {
       const scripts = splitIntoProcesses(tests, packages).map((one, at) => scriptOf(one, at, { go, selection, seed }));
+      if (writesProfile) scripts.push(SAVE_PROFILE);
       return { script: [go.prelude, 'failed=0', keepingPrograms(go, scripts.join('\n')), 'exit $failed'].join('\n') };
     },
+    ...(writesProfile && {
+      conclude: (parts) => mergeProfiles(go, parts),
+      report: (parts) => mergeProfiles(go, parts),
+    }),
     async readResults(batch, result) {
       const parts = await Array.fromAsync(splitIntoProcesses(batch, packages), async ({ tests }, at) =>
         readGoEvents(tests, readStepLines(result, `${at}.log`), await readExitCode(result, `${at}`), afterFailure),

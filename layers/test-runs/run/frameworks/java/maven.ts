@@ -55,7 +55,7 @@ const MAVEN: JavaTool = {
 };
 
 export async function detectMaven(request: FrameworkRequest): Promise<Framework | null> {
-  const { command, name, folder, env, needsList } = request;
+  const { command, name, folder, env, needsList, isFollowed } = request;
   const args = findProgram(command, PROGRAM)?.args ?? (name === 'maven' ? command.slice(1) : null);
   if (args === null) return null;
   const files = ['maven.config', 'jvm.config'].map((file) => join(folder, '.mvn', file)).filter(existsSync);
@@ -67,6 +67,10 @@ export async function detectMaven(request: FrameworkRequest): Promise<Framework 
   if (obstacle !== undefined) throw new NotDivided(obstacle, observerOf(MAVEN));
   const tool: JavaTool = {
     ...MAVEN,
+    step(words) {
+      const step = stepWithExtension(words);
+      return isFollowed ? { ...step, files: { ...step.files, followed: '' } } : step;
+    },
     findObstacle: (poms) => findObstacle(relevant(poms)),
     needsOneBatch: (poms) => [...args, poms].some((text) => relevant(text) !== text),
   };

@@ -20,11 +20,11 @@ const UNDIVIDED = {
 const JestCache = z.record(z.string(), z.tuple([z.number(), z.number()]));
 
 /** jest lists only whole files, whatever `split` requests. */
-export async function detectJest({ needsList, hasPools, ...request }: FrameworkRequest): Promise<Framework | null> {
+export async function detectJest(request: FrameworkRequest): Promise<Framework | null> {
   const found = findNodeTool(request, 'jest', UNDIVIDED.jest);
   if (found === null) return null;
   const list = `${found.start} ${shellWords(found.args)}`;
-  const options = { processors: availableParallelism(), timings: cachedTimings(request), needsList, hasPools };
+  const options = { processors: availableParallelism(), timings: cachedTimings(request), ...optionsOf(request) };
   return {
     name: 'jest',
     startupMs: 700,
@@ -33,6 +33,10 @@ export async function detectJest({ needsList, hasPools, ...request }: FrameworkR
     ...(!found.isWrapped && { select: selectionOf }),
     ...pluginSteps({ split: request.split, options, list, merge: () => list }),
   };
+}
+
+function optionsOf({ needsList, hasPools, isFollowed }: FrameworkRequest): Readonly<Record<string, unknown>> {
+  return { needsList, hasPools, isFollowed };
 }
 
 /** For each configuration that the user has run in this folder. They decide whether jest waits for late work. */
@@ -52,7 +56,7 @@ export async function detectVitest(request: FrameworkRequest): Promise<Framework
   // Two workers cannot update the snapshots of one file.
   const split = updatesFiles && request.split === 'test' ? 'file' : request.split;
   const list = `${found.start} ${shellWords(withoutFlags(found.args, { '--ui': 0 }))}`;
-  const options = { updatesFiles, needsList: request.needsList, hasPools: request.hasPools };
+  const options = { updatesFiles, ...optionsOf(request) };
   return {
     name: 'vitest',
     startupMs: 700,

@@ -32,16 +32,23 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
   final Map<Path, FileTime> oldReports = new HashMap<>();
   /** The executions whose check that `-Dtest` selects something is turned off. See specified-tests.ts. */
   final Set<Mojo> unchecked = new HashSet<>();
+  /** The executions whose reports a script may read, and the folders in which it expects them. */
+  final Map<MavenProject, Mojo> followed = new HashMap<>();
+  final Map<Mojo, Path> usualFolders = new HashMap<>();
   int executions;
 
   @Override public void beforeProjectExecution(ProjectExecutionEvent event) {}
   @Override public void afterProjectExecutionSuccess(ProjectExecutionEvent event) {}
   @Override public void afterExecutionFailure(MojoExecutionEvent event) {}
   /** Maven does not call `afterExecutionFailure` for failed tests. */
-  @Override public void afterProjectExecutionFailure(ProjectExecutionEvent event) { copyNewReports(event.getProject()); }
+  @Override public void afterProjectExecutionFailure(ProjectExecutionEvent event) {
+    copyNewReports(event.getProject());
+    copyToUsualFolder(event.getProject());
+  }
 
   @Override public synchronized void afterMojoExecutionSuccess(MojoExecutionEvent event) throws MojoExecutionException {
     copyNewReports(event.getProject());
+    copyToUsualFolder(event.getProject());
     try {
       if (unchecked.remove(event.getMojo()))
         Files.write(out.resolve("final-" + nameOf(event)), (hasRunCase(event.getMojo()) ? "ran" : "none").getBytes("UTF-8"));
@@ -96,6 +103,10 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
   @SuppressWarnings("unchecked")
   void select(MojoExecutionEvent event) throws IOException, IllegalAccessException {
     Mojo mojo = event.getMojo();
+    if (Files.exists(selection.resolveSibling("followed"))) {
+      followed.put(event.getProject(), mojo);
+      usualFolders.put(mojo, ((File) get(mojo, "reportsDirectory")).toPath());
+    }
     set(mojo, "reportsDirectory", newFolder("selected", event).toFile());
     String others = unselectedClasses(((File) get(mojo, "testClassesDirectory")).toPath(), nameOf(event));
     String pattern = "%regex[(" + others + ")([$].*)?.class]";
@@ -165,6 +176,19 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
       for (Map.Entry<Path, FileTime> report : reportsOf(event.getMojo()).entrySet())
         if (!report.getValue().equals(oldReports.get(report.getKey())))
           Files.copy(report.getKey(), folder.resolve(report.getKey().getFileName()));
+    } catch (IOException error) {
+      throw new UncheckedIOException(error);
+    }
+  }
+
+  synchronized void copyToUsualFolder(MavenProject project) {
+    Mojo mojo = followed.remove(project);
+    if (mojo == null) return;
+    Path own = ((File) get(mojo, "reportsDirectory")).toPath();
+    if (!Files.isDirectory(own)) return;
+    try (DirectoryStream<Path> reports = Files.newDirectoryStream(own)) {
+      Path usual = Files.createDirectories(usualFolders.remove(mojo));
+      for (Path report : reports) Files.copy(report, usual.resolve(report.getFileName()), StandardCopyOption.REPLACE_EXISTING);
     } catch (IOException error) {
       throw new UncheckedIOException(error);
     }

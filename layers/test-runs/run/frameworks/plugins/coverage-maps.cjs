@@ -14,8 +14,16 @@ exports.save = (map, purpose) => {
   const files = Object.values(JSON.parse(JSON.stringify(map)));
   const portable = files.map((file) => ({ ...file, path: batch.pathOf(file.path) }));
   writeFileSync(join(OUT, 'unfinished'), gzipSync(JSON.stringify(portable)).toString('base64'));
-  renameSync(join(OUT, 'unfinished'), join(OUT, purpose === 'check' ? 'final-coverage' : 'final-report-coverage'));
+  const isNeeded = purpose === 'check' || batch.options.isFollowed;
+  renameSync(join(OUT, 'unfinished'), join(OUT, isNeeded ? 'final-coverage' : 'final-report-coverage'));
 };
+
+/**
+ * Whether this process writes its coverage reports where the user wants them. Reports that cannot be merged stay there
+ * for a script too, because the caller then sees that its later steps would read only a part.
+ * @type {(isMerged: boolean) => boolean}
+ */
+exports.staysInProject = (isMerged) => Boolean(batch.whole || batch.task || (batch.options.isFollowed && !isMerged));
 
 /** @type {(name: string) => FileCoverage[]} */
 function read(name) {

@@ -1,5 +1,6 @@
 // Carries the data of c8 and nyc from the batches to the step that checks the thresholds.
 
+const { randomUUID } = require('node:crypto');
 const { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } = require('node:fs');
 const { join, resolve } = require('node:path');
 const { pathToFileURL } = require('node:url');
@@ -39,8 +40,9 @@ function restore(folder) {
   for (const part of readdirSync(IN).filter((name) => name.startsWith('part-'))) {
     const text = readFileSync(join(IN, part), 'utf8');
     const end = text.lastIndexOf('\n');
-    for (const [at, one] of JSON.parse(relocated(text.slice(end), text.slice(0, end))).entries())
-      writeFileSync(join(folder, `${part}-${String(process.pid)}-${String(at)}.json`), JSON.stringify(one));
+    // With `--no-clean`, the folder also has the files of earlier commands.
+    for (const one of JSON.parse(relocated(text.slice(end), text.slice(0, end))))
+      writeFileSync(join(folder, `${randomUUID()}.json`), JSON.stringify(one));
   }
 }
 

@@ -43,7 +43,8 @@ function install(reader, detach) {
 /** @type {(config: Config.GlobalConfig) => Config.GlobalConfig} */
 function withPlugin(config) {
   const reporters = [[require.resolve('./jest-reporter.cjs'), {}], ...(config.reporters ?? [['default', {}]])];
-  const coverageDirectory = batch.whole || batch.task ? config.coverageDirectory : batch.PARTIAL_COVERAGE;
+  const staysInProject = coverageMaps.staysInProject(mergesCoverage(config));
+  const coverageDirectory = staysInProject ? config.coverageDirectory : batch.PARTIAL_COVERAGE;
   const coverageReporters = [...config.coverageReporters, batch.lcovReporter(coverageDirectory)];
   const observed = { ...config, reporters, coverageDirectory, coverageReporters };
   // A verbose jest does not give reporters what the tests print.
@@ -65,13 +66,14 @@ async function requestedWorkers() {
   return String((await reader.require('jest-util').requireOrImportModule(path)).maxWorkers ?? '');
 }
 
-const hasThresholds = () => jest.users.collectCoverage && Object.keys(jest.users.coverageThreshold ?? {}).length > 0;
+const hasThresholds = (config = jest.users) =>
+  config.collectCoverage && Object.keys(config.coverageThreshold ?? {}).length > 0;
 
 /** The provider v8 takes its branches from the blocks that have run, so each batch has other branches. */
-function mergesCoverage() {
+function mergesCoverage(config = jest.users) {
   // Each pool must meet the thresholds by itself.
-  if (hasThresholds() && batch.options.hasPools) return false;
-  return jest.users.collectCoverage && jest.users.coverageProvider === 'babel';
+  if (hasThresholds(config) && batch.options.hasPools) return false;
+  return config.collectCoverage && config.coverageProvider === 'babel';
 }
 
 /** @param {object} map the coverage of this batch */

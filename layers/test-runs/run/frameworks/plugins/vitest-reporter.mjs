@@ -110,7 +110,7 @@ class Reporter {
   /** @param {Vitest} vitest */
   constructor(vitest) {
     const { config, projects, specifications } = (this.vitest = vitest);
-    if (!batch.whole) config.coverage.reportsDirectory = batch.PARTIAL_COVERAGE;
+    if (!coverageMaps.staysInProject(mergesCoverage(vitest))) config.coverage.reportsDirectory = batch.PARTIAL_COVERAGE;
     config.coverage.reporter.push(batch.lcovReporter(resolve(config.root, config.coverage.reportsDirectory)));
     if (batch.whole) return;
     config.coverage.reportOnFailure = true;

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 from quorate_cases import HookWrapper, attachments_of, cases_of, group_of, id_of, names_of, outside_case
+from quorate_coverage_data import export_coverage_run
 from quorate_listing import listed_collector, listed_items, reasons_for_one_process, reasons_to_run_whole, test_of
 from quorate_step import IS_ONE_UNIT, NEEDS_LIST, STEP, Fields, Selection, emit, function_of, note, now, select
 
@@ -79,6 +80,7 @@ class Selector:
             self.has_only_listed, session.items = bool(session.items) and not session.testsfailed, []
             yield
             return
+        export_coverage_run()
         uncollected = [report for report in self.uncollected if test_of(id_of(report)) in selection.unit_of]
         selection.remaining.update(test_of(id_of(report)) for report in uncollected)
         session.config.pluginmanager.register(Batch(session, selection))

@@ -11,7 +11,17 @@ from django.core.management.commands.test import Command
 from django.db import connections
 from django.test.runner import DiscoverRunner
 from django.test.utils import get_runner
-from quorate_step import LEAVES_STOP_TO_FRAMEWORK, REQUEST, STOPS_EARLY, WORKER, hide_plugins, limit_failures, note
+from quorate_coverage_data import conclude_coverage_run
+from quorate_step import (
+    IS_LAST_STEP,
+    LEAVES_STOP_TO_FRAMEWORK,
+    REQUEST,
+    STOPS_EARLY,
+    WORKER,
+    hide_plugins,
+    limit_failures,
+    note,
+)
 from quorate_unittest import Batch, id_of, partition, select_from
 
 # A runner that replaces one of these may run other tests, use other databases, or judge the run as a whole.
@@ -53,6 +63,9 @@ def shared_name(connection: Any) -> str | None:
 def execute_selected(command: Command, *labels: str, **options: Any) -> Any:
     Command.execute = execute
     hide_plugins()
+    if IS_LAST_STEP:
+        conclude_coverage_run()
+        sys.exit()
     runner = get_runner(settings, options["testrunner"])
     for reason in reasons_to_run_whole(command, runner, options):
         note(reason)

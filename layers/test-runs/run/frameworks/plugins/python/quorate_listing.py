@@ -12,7 +12,7 @@ from typing import Iterator
 import pytest
 from quorate_cases import group_of, id_of, names_of
 from quorate_hooks import session_hooks
-from quorate_step import REQUEST, SPLIT, STOPS_EARLY, Fields, function_of
+from quorate_step import IS_FOLLOWED, REQUEST, SPLIT, STOPS_EARLY, Fields, function_of
 
 # The markers of pytest-dependency, pytest-depends, pytest-order and pytest-ordering.
 RELATIONS = ("dependency", "depends", "order", "run")
@@ -23,7 +23,6 @@ SESSION_OPTIONS = {
     "stepwise": "--stepwise",
     "update_snapshots": "--snapshot-update",
     "testmon": "--testmon",
-    "cov_append": "--cov-append",
     "max_warnings": "--max-warnings",
     "session_timeout": "--session-timeout",
 }
@@ -51,6 +50,9 @@ def reasons_to_run_whole(config: pytest.Config, mode: str | None) -> Iterator[st
 def reasons_for_one_process(session: pytest.Session, mode: str | None) -> Iterator[str]:
     config = session.config
     yield from ("%s needs the whole session" % flag for name, flag in SESSION_OPTIONS.items() if is_set(config, name))
+    # Only in a script does the last step add the data of the batches to that of earlier sessions.
+    if is_set(config, "cov_append") and not IS_FOLLOWED:
+        yield "--cov-append needs the whole session"
     paths = {item.path for item in session.items}
     # A test may also request the fixture while it runs.
     has_snapshots = ("snapshot" in getattr(item, "fixturenames", ()) for item in session.items)

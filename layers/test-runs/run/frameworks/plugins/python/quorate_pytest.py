@@ -18,6 +18,8 @@ from quorate_listing import xdist_mode
 from quorate_remarks import Remarks
 from quorate_step import (
     IN,
+    IS_FOLLOWED,
+    IS_LAST_STEP,
     IS_ONE_UNIT,
     LCOV,
     LEAVES_STOP_TO_FRAMEWORK,
@@ -44,7 +46,11 @@ if STEP == "list" and not pytest.__version__.startswith(TESTED_VERSIONS):
 
 def override(options: Namespace) -> None:
     values: dict[str, Any] = dict(numprocesses=0, dist="no", distload=False, tx=[], looponfail=False, usepdb=False)
-    values.update(no_cov_on_fail=False, cov_report={"term": None} if STEP == "conclude" else {"lcov": LCOV})
+    if not (IS_LAST_STEP and IS_FOLLOWED):
+        values.update(no_cov_on_fail=False, cov_report={"term": None} if IS_LAST_STEP else {"lcov": LCOV})
+    if IS_LAST_STEP:
+        # A session without tests must not replace the reports of those that have run.
+        values.update(xmlpath=None, htmlpath=None, json_report=False, report_log=None)
     if xdist_mode(options) or not LEAVES_STOP_TO_FRAMEWORK:
         # The run stops after the retries of a failure, and a unit must not be cut in two.
         values.update(maxfail=0)
@@ -67,7 +73,9 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> HookWrapper:
     if STEP != "observe":
         # pytest-cov starts here, with an earlier copy of the options.
         override(early_config.known_args_namespace)
-        os.environ["COVERAGE_FILE"] = os.path.join(IN, ".coverage")
+        is_merged_later = getattr(early_config.known_args_namespace, "cov_source", None) and not IS_LAST_STEP
+        if is_merged_later or not IS_FOLLOWED:
+            os.environ["COVERAGE_FILE"] = os.path.join(IN, ".coverage")
     yield
 
 
@@ -83,7 +91,7 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
     override(config.option)
     register(Worker(config, mode))
     selector = Selector(mode)
-    for plugin in [Conclusion()] if STEP == "conclude" else [CoveragePart(), Remarks(), selector]:
+    for plugin in [Conclusion()] if IS_LAST_STEP else [CoveragePart(), Remarks(), selector]:
         register(plugin)
     outcome = yield
     # What plugins think of a session that has run nothing is no verdict.

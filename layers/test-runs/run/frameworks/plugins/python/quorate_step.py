@@ -5,7 +5,6 @@ from __future__ import annotations
 import atexit
 import json
 import os
-import sys
 import time
 from collections import Counter, defaultdict
 from functools import partial
@@ -24,6 +23,9 @@ STEP, SPLIT = REQUEST["step"], REQUEST.get("split")
 NEEDS_LIST = REQUEST.get("needsList") or SPLIT
 # The listing has found that all tests need one process, so they are one unit.
 IS_ONE_UNIT = REQUEST.get("isOneUnit")
+# Later steps of a script may read the coverage, so the last step writes it where the command would have.
+IS_FOLLOWED = REQUEST.get("isFollowed")
+IS_LAST_STEP = STEP in ("conclude", "report")
 WORKER = "gw%d" % (int(os.environ.get("QUORATE_TEST_WORKER", "1")) - 1)
 LCOV = os.path.join(OUT, "coverage.%d.lcov" % os.getpid())
 STOPS_EARLY = "it stops after a failure; --split file divides it"
@@ -83,7 +85,6 @@ def select(found: list[Fields]) -> Selection | None:
             request = json.load(fifo)
     if not request["tests"]:
         return None
-    export_coverage_run()
     return Selection(found, request)
 
 
@@ -130,21 +131,3 @@ class Selection:
         self.remaining[test] -= 1
         if self.remaining[test] <= 0:
             emit("end", test=test, **self.results.pop(test))
-
-
-def export_coverage_run() -> None:
-    """Under `coverage run`, writes the data as LCOV once it is saved."""
-    module: Any = sys.modules.get("coverage")
-    coverage = module and "QUORATE_TEST_COVERAGE_RUN" in os.environ and module.Coverage.current()
-    if not coverage:
-        return
-
-    def export() -> None:
-        os.chdir(PROJECT)
-        try:
-            coverage.combine()
-            coverage.lcov_report(outfile=LCOV, ignore_errors=True)
-        except module.CoverageException as error:
-            print("the coverage of this batch is missing: %s" % error, file=sys.stderr)
-
-    atexit.register(export)

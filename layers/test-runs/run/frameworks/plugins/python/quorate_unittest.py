@@ -10,8 +10,10 @@ import unittest
 from functools import partial
 from typing import Any, Callable, Iterator
 
+from quorate_coverage_data import conclude_coverage_run, export_coverage_run
 from quorate_results import Observer, module_of, name_of, names_of
 from quorate_step import (
+    IS_LAST_STEP,
     LEAVES_STOP_TO_FRAMEWORK,
     SPLIT,
     STEP,
@@ -66,7 +68,9 @@ def select_from(suite: Any) -> Selection | None:
         if type(test).__name__ == "_FailedTest":
             tests[id_of(test)].update(isBroken=True)
     selection = select(list(tests.values()))
-    if tests and selection is None:
+    if selection is not None:
+        export_coverage_run()
+    elif tests:
         sys.exit()
     return selection
 
@@ -155,6 +159,9 @@ def start_program(program: Any, arguments: list[str]) -> None:
     # Tests may use unittest.main themselves.
     unittest.TestProgram.parseArgs = parse_arguments
     hide_plugins()
+    if IS_LAST_STEP:
+        conclude_coverage_run()
+        sys.exit()
     program.runTests = partial(run_selected, program)
     parse_arguments(program, arguments)
 
