@@ -14,6 +14,8 @@ import { panicIn } from './libtest-output.ts';
 /** Each test is an argument, and macOS allows 1 MiB for all of them. */
 const BATCH_TESTS = 1000;
 const REPORTING = 'export NEXTEST_STATUS_LEVEL=skip NEXTEST_FAILURE_OUTPUT=immediate';
+/** nextest writes its JUnit file below `target`, which would otherwise be a link to a folder outside of the project. */
+const OWN_TARGET = '[ ! -f Cargo.toml ] || mkdir -p target';
 const EVENT = /^ {0,12}(?:TRY \d+ )?([A-Z][A-Z\d +-]{0,15}) \[ *(?:([\d.]+)s)?\] (?:\([^)]*\))? *(\S+) +(\S.*)$/;
 const PASSED = /^(?:PASS|LEAK|TIMEOUT-PASS|TMPASS)$/;
 
@@ -56,6 +58,7 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
     readCases: async (result) => [...(await readCases(result)).values()],
   };
   const config = await readFile(join(folder, '.config/nextest.toml'), 'utf8').catch(() => '');
+  const keepsReport = request.isFollowed === true && config.includes('junit');
   const isLimited = LIMITS_THREADS.test(`${command.join(' ')}\n${config}`);
   if (isLimited && !request.needsList)
     throw new NotDivided('its test groups or thread limits would not hold between workers', observer);
@@ -77,7 +80,7 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
     run(tests) {
       const words = [...tests.flatMap((test) => ['-E', exactFilter(test)]), ...withoutFlags(args, FILTERS)];
       const run = `NEXTEST_NO_TESTS=pass ${nextest} run --no-fail-fast ${shellWords(words)}`;
-      return { script: `${prelude}\n${logged(run, 'command')}` };
+      return { script: `${keepsReport ? OWN_TARGET : ''}\n${prelude}\n${logged(run, 'command')}` };
     },
     async readResults(tests, result) {
       const ids = new Set(tests.map(({ id }) => id));
