@@ -34,6 +34,8 @@ const FRACTION = { known: 0.8, unknown: 0.5 };
 const BLIND_FACTOR = 2;
 /** A share of fewer start-up times is not divided further. */
 const MIN_STARTUPS = 3;
+/** The same if each start also starts servers or logs in, which takes processors from the other workers too. */
+const MIN_COSTLY_STARTUPS = 8;
 /** Failures are retried, and work is lost with a machine, a batch at a time. The longer of these is the limit. */
 const LONGEST = { ms: 30_000, startups: 50 };
 /** The same for a batch that is a worker's whole share. Frameworks that allow this load much at each start. */
@@ -67,6 +69,16 @@ export function shortBatches(): Batching {
   const choose = adaptive();
   return (queue, outlook) =>
     fill(choose(queue, outlook), Math.max(LONGEST_SHORT.ms, LONGEST_SHORT.startups * outlook.startupMs));
+}
+
+/** For a framework whose start is costly, and whose batches cannot be taken over. */
+export function fewBatches(): Batching {
+  const choose = adaptive();
+  return (queue, outlook) => {
+    const { startupMs } = outlook;
+    const shareMs = shareOf(outlook);
+    return shareMs <= MIN_COSTLY_STARTUPS * startupMs ? fill(queue, shareMs + startupMs / 4) : choose(queue, outlook);
+  };
 }
 
 /** The first processes divide the whole queue among themselves, because a remainder would need a further start. */

@@ -16,7 +16,7 @@ import {
   simulate,
   times,
 } from '../../../src/testing/index.ts';
-import { shortBatches } from '../../../src/testing/batching.ts';
+import { fewBatches, shortBatches } from '../../../src/testing/batching.ts';
 import { simulatedSuite } from '../../support/workloads/simulated-suite.ts';
 
 const testsOf = (ids: string) => Array.from(ids, (id) => ({ id, suite: id < 'c' ? 'S' : 'T', name: id, group: '' }));
@@ -86,6 +86,13 @@ describe('a run with maxFailures', () => {
     const { log } = play('abcd', { batching: shortBatches(), claimsUnits: true, history: () => samples('+', 4000) });
     expect(log).toBe('0a 0b 0c 0d');
   });
+});
+
+it.each([
+  ['abcdefghijkl', /^0abcdef /],
+  ['abcdefghijklmnopqrst', /^0abcde /],
+])('gives a worker its whole share of %s after a costly start, unless that is long', (ids, expected) => {
+  expect(play(ids, { batching: fewBatches(), startupMs: 5000 }).log).toMatch(expected);
 });
 
 it('repeats a slow start on a further worker only for tests that take longer than it', () => {

@@ -1,5 +1,5 @@
 import { formatCount } from '../../../../src/api/wording/format.ts';
-import { shortBatches } from '../../../../src/testing/batching.ts';
+import { fewBatches, shortBatches } from '../../../../src/testing/batching.ts';
 import { Scheduler, type SchedulerOptions } from '../../../../src/testing/scheduler.ts';
 import type { History, Test } from '../../../../src/testing/test.ts';
 import type { Configured, Framework } from '../frameworks/common/framework.ts';
@@ -93,6 +93,7 @@ function createScheduler(context: DispatchContext, framework: Framework, given: 
   if (isWhole && framework.script === undefined) noticeWhole(context, 'it');
   const tests = isWhole ? listed : applyFilters(settings, listed, configured);
   const scheduler = new Scheduler({
+    ...(configured.hasCostlyStart && { batching: fewBatches() }),
     ...(maxFailures < Infinity && { batching: shortBatches() }),
     ...(isOneBatch && { batching: (queue) => queue }),
     ...settings.strategies,

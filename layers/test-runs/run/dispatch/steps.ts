@@ -134,7 +134,7 @@ export class Steps {
 
   /** A worker may run batches only while it has this reservation. */
   async reservePorts(workspace: Workspace, signal: AbortSignal): Promise<Reservation> {
-    const step = this.#framework.findPorts?.() ?? null;
+    const step = workspace.hasOwnNetwork ? null : (this.#framework.findPorts?.() ?? null);
     if (step === null) return this.#ports.reserve('');
     await using running = this.#start(workspace, step, signal);
     const { exitCode, output } = await untilListed(running, signal);

@@ -42,7 +42,10 @@ const UNCHANGED = 'unchanged';
 const RELOCATED = /(?:^|\/)\.?bin\/|(?:pyvenv\.cfg|\.pth|\.egg-link|direct_url\.json)$|__editable__/;
 
 /** A work folder with the layout of job-layout.ts, on this machine or in a job. */
-export interface WorkerHost extends Pick<Workspace, 'machine' | 'pool' | 'serial' | 'deviceType' | 'mask'> {
+export interface WorkerHost extends Pick<
+  Workspace,
+  'machine' | 'pool' | 'serial' | 'deviceType' | 'hasOwnNetwork' | 'mask'
+> {
   /** Its real path. */
   readonly work: string;
   scriptOf(step: Step, number: number): string;
@@ -78,6 +81,7 @@ export class CopyWorkspace implements Workspace {
   readonly pool: string;
   readonly serial: string | undefined;
   readonly deviceType: string | undefined;
+  readonly hasOwnNetwork: boolean | undefined;
   readonly mask: Workspace['mask'];
   /** The real path of the work folder. */
   readonly work: string;
@@ -105,6 +109,7 @@ export class CopyWorkspace implements Workspace {
     this.pool = host.pool;
     this.serial = host.serial;
     this.deviceType = host.deviceType;
+    this.hasOwnNetwork = host.hasOwnNetwork;
     this.mask = host.mask;
     this.work = host.work;
     this.#copy = copy;

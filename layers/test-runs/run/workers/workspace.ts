@@ -50,6 +50,8 @@ export interface Workspace extends AsyncDisposable {
   /** That of its device. */
   readonly serial?: string | undefined;
   readonly deviceType?: string | undefined;
+  /** It is known to share its ports with no other worker. */
+  readonly hasOwnNetwork?: boolean | undefined;
   /** Replaces the values of secrets. */
   readonly mask: (text: string) => string;
   /** @param folder an empty one of this machine, for the files of the step @throws WorkerLost */
@@ -71,12 +73,13 @@ export interface Workspace extends AsyncDisposable {
 
 /** The same workspace, with some methods replaced. */
 export function withMethods(workspace: Workspace, methods: Partial<Workspace>): Workspace {
-  const { machine, pool, serial, deviceType, mask } = workspace;
+  const { machine, pool, serial, deviceType, hasOwnNetwork, mask } = workspace;
   return {
     machine,
     pool,
     serial,
     deviceType,
+    hasOwnNetwork,
     mask,
     run: (step, folder, control) => workspace.run(step, folder, control),
     mirror: (folder) => workspace.mirror(folder),

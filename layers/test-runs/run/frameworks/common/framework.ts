@@ -113,9 +113,9 @@ export interface Framework {
   /** Runs instead of `conclude` if tests have failed, to write the framework's own reports. Null: there are none. */
   report?(parts: readonly FinalPart[]): Step | null;
   /**
-   * Runs on each worker before its first batch. It prints `quorate-port STATE NETWORK PORT` for each server that batches
-   * start. STATE is `served` if they would use one that is running already, and otherwise `free`. Of the workers that
-   * print the same NETWORK and PORT, only one gets batches. Null: batches start no server.
+   * Runs first on each worker that may share its network. It prints `quorate-port STATE NETWORK PORT` for each server
+   * that batches start. STATE is `served` if they would use one that is running already, and otherwise `free`. Of the
+   * workers that print the same NETWORK and PORT, only one gets batches. Null: batches start no server.
    */
   findPorts?(): Step | null;
   /**
@@ -140,6 +140,8 @@ export interface Script {
 export interface Configured extends Partial<Pick<Framework, 'notices' | 'sharesProcess' | 'isOneTest' | 'startupMs'>> {
   /** The ids of tests that `--filter` may select by what is known only while they run. The framework applies it to them. */
   readonly filteredLater?: readonly string[];
+  /** Each batch starts servers or runs setup projects. */
+  readonly hasCostlyStart?: true;
   /** The command passes if there are no tests. */
   readonly allowsEmpty?: true;
   /** The command fails on flaky tests. */

@@ -51,6 +51,8 @@ const Listing = z.object({
   undivided: z.string().exactOptional(),
   sharesProcess: z.literal(true).exactOptional(),
   forbidsRetries: z.literal(true).exactOptional(),
+  hasCostlyStart: z.literal(true).exactOptional(),
+  startupMs: z.number().exactOptional(),
   allowsEmpty: z.literal(true).exactOptional(),
   /** Batches leave the coverage thresholds to the step that merges their data. */
   defersThresholds: z.literal(true).exactOptional(),

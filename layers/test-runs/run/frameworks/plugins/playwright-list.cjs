@@ -8,6 +8,8 @@ const batch = require('./batch.cjs');
 const { serversOf } = require('./playwright-servers.cjs');
 
 const SEPARATOR = ' › ';
+/** A first guess of the start of a batch with servers or setup projects. */
+const COSTLY_START_MS = 5000;
 const FILE_REPORTER = /^(blob|html|json|junit)$/;
 /** Other reporters may affect the tests, so they stay in the batches. */
 const OWN_REPORTER = /^(blob|dot|github|html|json|junit|line|list|null)$/;
@@ -95,10 +97,11 @@ async function list(config, root) {
   const limits = limitsOfRun(config, written);
   const support = new Set(root.suites.flatMap(({ title }) => supportOf(title, config)));
   const listed = root.suites.filter(({ title }) => !support.has(title));
+  const hasCostlyStart = hasServers || support.size > 0;
   const only = new Set(root.suites.flatMap(focused));
 
   // With a single worker, several batches would only repeat the setup and change the order of the files.
-  const isOneBatch = process.env.QUORATE_TEST_WORKERS === '1' && (hasServers || support.size + limits.length > 0);
+  const isOneBatch = process.env.QUORATE_TEST_WORKERS === '1' && (hasCostlyStart || limits.length > 0);
   // The limit of a project protects something that its tests share, such as an account.
   const isLimited = ({ title }) => String(written.projects?.find(({ name = '' }) => name === title)?.workers) === '1';
   const serialSetting = (project) =>
@@ -129,6 +132,7 @@ async function list(config, root) {
     // A teardown may fail because of any test of its batch, so passing in a retry without the others proves nothing.
     sharesProcess: config.projects.some(({ teardown }) => support.has(teardown)),
     forbidsRetries: config.failOnFlakyTests,
+    ...(hasCostlyStart && { hasCostlyStart, startupMs: COSTLY_START_MS }),
     allowsEmpty: options.allowsEmpty,
     playwright: {
       config: batch.pathOf(config.configFile || config.rootDir) || '.',

@@ -299,6 +299,13 @@ describe('Dispatcher', () => {
     expect(used.size).toBe(count);
   });
 
+  it('does not look for the ports of a worker that has its own network', async () => {
+    const slot = slotOf('a', OK);
+    const open: Slot['open'] = async (...args) => ({ ...(await slot.open(...args)), hasOwnNetwork: true });
+    const framework = { findPorts: () => expect.unreachable() };
+    expect(await dispatch([{ ...slot, open }], { framework })).toEqual(['passed', 'exited']);
+  });
+
   it.each([
     ['conclude', OK],
     ['report', FAILS],
