@@ -146,7 +146,9 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
   const coverage = new CoverageMerger();
   await using cleanup = new AsyncDisposableStack();
   const notices = new Set<string>();
-  const onEvent: TestRunListener = (event) => {
+  const onEvent: TestRunListener = (given) => {
+    // A notice may quote what a script has passed to its framework.
+    const event = given.kind === 'notice' ? { ...given, text: secrets.mask(given.text) } : given;
     if (event.kind === 'notice' && notices.has(event.text)) return;
     if (event.kind === 'notice') notices.add(event.text);
     else if (event.kind === 'groupCreated') recorder?.noteGroup(event.group);

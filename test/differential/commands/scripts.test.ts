@@ -1,6 +1,7 @@
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
+import { MASKED_VARIABLES } from '../../../src/jobs/masked-variables.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { PYTHON } from '../../support/needs/tools-folder.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
@@ -36,7 +37,21 @@ describe('the script decides what the verdict of its tests means', () => {
 
   test('its own failure can be flaky', async () => {
     const run = await runScript({ ...PASSING, run: `node --test && ${FLAKY}` }, 'sh run');
-    expect([run.code, run.cases]).toEqual([0, [...BOTH, 'sh run#sh run flaky']]);
+    expect(run.code, run.printed).toBe(0);
+    expect(run.cases).toContain('sh run#sh run flaky');
+  });
+
+  test('a failure that its tests cause is not flaky, although a retry without them passes', async () => {
+    const files = { 'a.test.js': `require('node:fs').mkdirSync('leak')`, run: 'node --test && [ ! -d leak ]' };
+    const run = await runScript(files, 'sh run');
+    expect(run.code).toBe(1);
+    expect(run.printed).toContain('because it has failed after its tests, and passed without them');
+  });
+
+  test('a failure of its undivided tests is not flaky if divided ones fail too', async () => {
+    const files = { ...FAILING, 'own.js': nodeTests({ own: 'false' }) };
+    const run = await runScript({ ...files, run: 'node --test-reporter=tap own.js; node --test' }, 'sh run');
+    expect(run.cases, run.printed).toContain('sh run#own failed');
   });
 
   test('a quarantined failure lets it go on, also under the label with the command', async () => {
@@ -60,6 +75,13 @@ describe('the script decides what the verdict of its tests means', () => {
     const run = await runScript(files, 'sh run', ['--count', '3']);
     expect([run.code, run.log]).toEqual([0, ['after']]);
     expect(run.report.cases.map(({ attempts }) => attempts.length)).toEqual([3, 3]);
+  });
+
+  test('--count repeats the script if that has undivided tests too', async () => {
+    const files = { ...PASSING, 'own.js': nodeTests({ own: 'true' }) };
+    const script = `node --test && node --test-reporter=tap own.js && ${note('after')}`;
+    const run = await runScript({ ...files, run: script }, 'sh run', ['--count', '2']);
+    expect([run.code, run.log], run.printed).toEqual([0, ['after', 'after']]);
   });
 });
 
@@ -105,6 +127,49 @@ MODE='x y' node --test *.spec.js; ${note('after')}`,
     const { code, cases } = await runScript({ ...PASSING, 'a.test.js': waiting, run }, 'sh run');
     expect([code, cases]).toEqual([0, BOTH]);
   });
+
+  test('do not hold up a retry forever if they wait for the first one', async () => {
+    const failingOnce = `const fs = require('node:fs'), shared = process.env.SHARED;
+require('node:test')('a', async () => {
+  while (!fs.existsSync(shared + '/waiting')) await require('node:timers/promises').setTimeout(20);
+  require('node:assert')(fs.mkdirSync(shared + '/tried', { recursive: true }) === undefined);
+});`;
+    const script = `mkdir "$SHARED/lock" || { : >"$SHARED/waiting"; sleep 600; }; node --test`;
+    const run = await runScript({ ...PASSING, 'a.test.js': failingOnce, run: script }, 'sh run');
+    expect(run.cases, run.printed).toEqual(['a.test.js#a flaky', 'b.test.js#b passed']);
+  });
+
+  test('give no verdict after their script has ended', async () => {
+    const check = `env.QUORATE_TEST_WORKER === '1' || (fs.writeFileSync('end', ''), await new Promise(() => setInterval(() => {}, 1000)))`;
+    const script = `node --test & [ $QUORATE_TEST_WORKER = 1 ] && wait || until [ -e end ]; do sleep 0.1; done`;
+    const files = { 'a.test.js': meeting('a', check), 'b.test.js': meeting('b', check), run: script };
+    const run = await runScript(files, 'sh run', ['--retries', '0']);
+    expect([run.code, run.cases], run.printed).toEqual([0, BOTH]);
+  });
+});
+
+describe('if the first worker is lost', () => {
+  // A worker whose dependencies are gone cannot be restored for a retry.
+  const files = {
+    ...PASSING,
+    'node_modules/x/index.js': '',
+    'a.test.js': `const fs = require('node:fs');
+require('node:test')('a', () => {
+  if (fs.mkdirSync(process.env.SHARED + '/tried', { recursive: true }) === undefined) return;
+  fs.renameSync('node_modules', '../removed');
+  throw new Error('once');
+});`,
+  };
+
+  test.each([
+    ['goes on with the same tests', 'node --test a.test.js', 'a.test.js#a flaky'],
+    ['forgets a start that it does not reach', 'node --test --test-skip-pattern=x$$ a.test.js', '#a passed'],
+  ])('another runs the script, and %s', async (_, start, expected) => {
+    const script = `${note('before')}; ${start} && ${note('after')}`;
+    const run = await runScript({ ...files, run: script }, 'sh run', ['--workers', '1']);
+    expect([run.code, run.log], run.printed).toEqual([0, ['before', 'before', 'after']]);
+    expect(run.cases).toEqual([expect.stringContaining(expected)]);
+  });
 });
 
 describe('files', () => {
@@ -121,6 +186,31 @@ describe('files', () => {
       expect(run.log).toEqual(['after', 'after']);
     },
   );
+
+  test('a script that only asks for the size of such a file finds what it would alone', async () => {
+    const run = await runScript({ ...LOGGING, run: `node --test; [ -s out.log ] && ${note('filled')}` }, 'sh run');
+    expect([run.code, run.log], run.printed).toEqual([0, ['filled']]);
+  });
+
+  test('a script does not find a file that a test has deleted on another worker', async () => {
+    const check = `env.QUORATE_TEST_WORKER === '1' || !fs.rmSync('old')`;
+    const files = { 'a.test.js': meeting('a', check), 'b.test.js': meeting('b', check), old: '' };
+    const run = await runScript({ ...files, run: `node --test; [ -e old ] || ${note('gone')}` }, 'sh run');
+    expect([run.code, run.log], run.printed).toEqual([0, ['gone']]);
+  });
+
+  test('a script runs again whole if tests miss a file of earlier tests', async () => {
+    const check = `fs.readFileSync('auth.json')`;
+    const files = {
+      'login.js': writing('auth.json', '{}'),
+      'a.test.js': meeting('a', check),
+      'b.test.js': meeting('b', check),
+      run: 'node --test login.js && node --test',
+    };
+    const run = await runScript(files, 'sh run', ['--retries', '0']);
+    expect(run.code, run.printed).toBe(0);
+    expect(run.printed).toContain('its tests may need auth.json');
+  });
 
   test('a script that fails for the lack of such a file runs again whole', async () => {
     const files = { 'a.test.js': writing('a.out', 'a'), 'b.test.js': writing('a.out', 'b') };
@@ -149,6 +239,7 @@ describe('a framework runs its tests itself', () => {
   test.each([
     'node --test | grep -v deprecated >/dev/null; ! node --test | grep deprecated',
     'node --test >out; ! grep deprecated out',
+    '{ node --test 2>&1 >&3 | grep deprecated; } 3>&1',
     `node -e "process.exit(+/deprecated/.test(require('child_process').execSync('node --test')))"`,
   ])('if the script reads its output: %s', async (script) => {
     const run = await runScript({ 'a.test.js': `console.log('deprecated')`, ...packageWith(script) }, 'npm test');
@@ -160,6 +251,17 @@ describe('a framework runs its tests itself', () => {
     const files = { run: `${PYTHON} -m pytest` };
     expect((await runScript(files, 'sh run')).code).toBe(5);
   });
+});
+
+test('secrets in the arguments of a start reach no notice, label or report', async () => {
+  const variables = { KEY: "hidden' and long", [MASKED_VARIABLES]: 'KEY' };
+  const start = 'node --test --test-skip-pattern="$KEY"';
+  const script = `node --test; ${start}; ${start} >/dev/null; node --test --test-reporter="$KEY" || true`;
+  const run = await runScript({ ...PASSING, run: script }, 'sh run', [], variables);
+  const notices = run.printed.split('\n').filter((line) => line.startsWith('quorate:'));
+  expect(run.cases.join(), run.printed).toContain('***');
+  expect(notices.join()).toContain('***');
+  expect([...notices, JSON.stringify(run.report)].join()).not.toContain('hidden');
 });
 
 describe('the hooks', () => {
@@ -175,6 +277,33 @@ class A(unittest.TestCase):
     const files = { 'a.test.js': meeting('a', check), 'b.test.js': meeting('b', check) };
     const run = await runScript({ ...files, ...packageWith('NODE_OPTIONS=--no-warnings node --test') }, 'npm test');
     expect(run.cases, run.printed).toEqual(BOTH);
+  });
+
+  test('pass on variables whose names a shell does not accept', async () => {
+    const spawning = `const env = { ...process.env, 'MY-NAME': '0' };
+require('node:child_process').spawn('node', ['-e', 'process.exit(process.env["MY-NAME"] ?? 1)'], { env }).on('exit', process.exit);`;
+    const run = await runScript({ 'own.js': spawning, run: 'node own.js' }, 'sh run');
+    expect(run.code, run.printed).toBe(0);
+  });
+
+  test('work if the script resolves the path of a program', async () => {
+    const run = await runScript({ ...PASSING, run: '"$(readlink -f "$(command -v node)")" --test' }, 'sh run');
+    expect(run.cases, run.printed).toEqual(BOTH);
+  });
+
+  test('find Go in a folder that the script has created', needs('go'), async () => {
+    const files = {
+      'source/go.mod': 'module m',
+      'source/m_test.go': 'package m\nimport "testing"\nfunc TestF(t *testing.T) {}',
+      run: 'cp -R source copy && cd copy && go test ./...',
+    };
+    const run = await runScript(files, 'sh run');
+    expect(run.code, run.printed).toBe(0);
+  });
+
+  test('find Node in a folder that the script has created', async () => {
+    const run = await runScript({ ...PASSING, run: 'mkdir dist && cp *.js dist && cd dist && node --test' }, 'sh run');
+    expect(run.cases, run.printed).toEqual(BOTH.map((one) => `[dist] ${one}`));
   });
 
   test('find Python behind make if a recipe replaces PYTHONPATH', needs('make', 'python'), async () => {

@@ -1,6 +1,9 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { ROLES } from '../../../src/access/grants.ts';
 import type { TestRunView } from '../../../layers/test-runs/api/test-run-view.ts';
+import type { RunReport } from '../../../layers/test-runs/run/results/run-report.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { GitlabServer } from '../../support/gitlab-server.ts';
@@ -76,6 +79,68 @@ async function killLeaderDuringRun(): Promise<TestRunView> {
   expect((await team.jobs.get(run.job!)).spec.isolation).toBe('sandbox');
   return run;
 }
+
+describe('the script of a team is divided in sandboxes', needs('sandboxes'), () => {
+  const WAITING = `const fs = require('node:fs');
+require('node:test')('waits', async () => {
+  fs.appendFileSync('out.log', 'line\\n');
+  fs.writeFileSync('../busy', '');
+  while (!fs.existsSync('../go')) await require('node:timers/promises').setTimeout(50);
+});`;
+
+  /** Returns when a test is running on each of the three machines, so that the cluster is full. */
+  async function startScript(script: string) {
+    const tests = Object.fromEntries(['a', 'b', 'c'].map((name) => [`${name}.test.js`, WAITING]));
+    const { path } = await projectFolder({ ...tests, script });
+    const flags = ['-C', path, '--no-history', '--workers', '3', '--batch-size', '1', '--retries', '0'];
+    const command = startHere(['test', ...flags, '--', 'sh', 'script'], { QUORATE_URL: url, QUORATE_TOKEN: token });
+    const workersWhere = async (check: string) => {
+      const { items } = await team.jobs.list({ state: 'running' });
+      const workers = items.filter(({ spec }) => spec.env?.['QUORATE_TEST_WORKER'] !== undefined);
+      const results = await Promise.all(workers.map(({ id }) => succeedsIn(id, check)));
+      return workers.filter((_, at) => results[at]);
+    };
+    const workers = await waitUntil(
+      'three busy workers',
+      async () => [await workersWhere('test -e busy')].find(({ length }) => length === 3) ?? null,
+      PATIENCE,
+    );
+    let hasEnded = false;
+    const ended = command.ended.finally(() => (hasEnded = true));
+    return {
+      jobOf: (worker: number) => workers.find(({ spec }) => spec.env?.['QUORATE_TEST_WORKER'] === String(worker))!.id,
+      async finish() {
+        await waitUntil('the end of the run', () => workersWhere('touch go').then(() => hasEnded || null), PATIENCE);
+        const report = JSON.parse(readFileSync(join(path, '.quorate-test/results.json'), 'utf8')) as RunReport;
+        return { ...(await ended), report };
+      },
+    };
+  }
+
+  it('and runs again whole if it reads a file that several workers have written', async () => {
+    const run = await startScript('node --test && [ $(wc -l <out.log) = 3 ]');
+    const { code, stderr } = await run.finish();
+    expect(stderr).toContain('runs again as one test on one worker, because it reads out.log');
+    expect(code).toBe(0);
+  });
+
+  it('and loses no test with a helper and the first worker, whose machines other jobs take', async () => {
+    const run = await startScript('node --test && echo after the tests');
+    const other = () => team.jobs.submit({ project: 'shop', command: ['sleep', '600'] });
+    const others = [await other(), await other()];
+    await team.jobs.cancel(run.jobOf(3));
+    await team.jobs.cancel(run.jobOf(1));
+    const { code, stdout, stderr, report } = await run.finish();
+    await Promise.all(others.map(({ id }) => team.jobs.cancel(id)));
+    expect(code, stderr).toBe(0);
+    expect(stdout).toContain('after the tests');
+    expect(report.cases.map(({ suite, verdict }) => `${suite} ${verdict}`)).toEqual([
+      'a.test.js passed',
+      'b.test.js passed',
+      'c.test.js passed',
+    ]);
+  });
+});
 
 describe('the CI job of a team distributes its tests while the leader dies', needs('sandboxes'), () => {
   it('in a detached pipeline', async () => {

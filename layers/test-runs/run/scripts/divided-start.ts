@@ -1,12 +1,22 @@
+import { posix } from 'node:path';
 import type { Scheduler } from '../../../../src/testing/scheduler.ts';
 import { type DispatchContext, dispatchTests } from '../dispatch/dispatch-tests.ts';
 import { isCache } from '../files/returned-files.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
+import { failedAttempts } from '../results/describe-case.ts';
 import type { TestRunListener } from '../results/run-report.ts';
-import { type Site, StepFailed, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
+import {
+  type Site,
+  StepFailed,
+  type StepFiles,
+  withMethods,
+  WorkerLost,
+  type Workspace,
+} from '../workers/workspace.ts';
 import type { HeldScript } from './held-script.ts';
 import { type Label, labelled, withBothLabels } from './labels.ts';
+import type { FileState } from './partial-files.ts';
 import { mayRunBesideOthers, type Start } from './start.ts';
 
 /** A later step may report on these files, although they are of no use to a reader. */
@@ -28,6 +38,13 @@ export interface DividedStartOptions {
   readonly folder: string;
 }
 
+/** A file that tests have changed. */
+interface Change {
+  /** The script whose worker has all of it. Null: none has. */
+  readonly owner: HeldScript | null;
+  readonly state: FileState;
+}
+
 /** The tests of one start of a framework. They run like those of a command that names the framework directly. */
 export class DividedStart {
   readonly start: Start;
@@ -43,8 +60,8 @@ export class DividedStart {
   /** No worker except the first may run these tests. */
   needsFirstWorker: boolean;
   readonly #options: DividedStartOptions;
-  /** For each file that the tests have changed, the script whose worker has all of it. Null: none has. */
-  readonly #complete = new Map<string, HeldScript | null>();
+  /** By the paths in the project. */
+  readonly #changes = new Map<string, Change>();
 
   constructor(options: DividedStartOptions) {
     this.#options = options;
@@ -95,22 +112,51 @@ export class DividedStart {
     return withMethods(workspace, {
       run: async (step, folder, control) => {
         const ran = await workspace.run(step, folder, control);
-        for (const path of [...(ran.files?.written ?? []), ...(ran.files?.deleted ?? [])])
-          this.#complete.set(path, step.writesReports || !this.#complete.has(path) ? script : null);
+        const { files } = ran;
+        if (files === undefined) return ran;
+        for (const path of [...files.written, ...files.deleted]) {
+          // The last step merges the parts of a report.
+          const earlier = step.writesReports ? undefined : this.#changes.get(path);
+          this.#changes.set(path, { owner: earlier ? null : script, state: stateOf(path, files, earlier?.state) });
+        }
         return ran;
       },
       reset: async (signal) => {
         await workspace.reset(signal);
-        for (const [path, owner] of this.#complete) if (owner === script) this.#complete.set(path, null);
+        for (const [path, { owner, state }] of this.#changes)
+          if (owner === script) this.#changes.set(path, { owner: null, state });
       },
     });
   }
 
   /** The files that this script would find in another state if the framework had run by itself. */
-  filesPartialFor(script: HeldScript): readonly string[] {
-    const partial = [...this.#complete].flatMap(([path, owner]) => (owner === script ? [] : path));
-    return partial.filter((path) => !isCache(path) || RAW_COVERAGE.test(path));
+  filesPartialFor(script: HeldScript): ReadonlyMap<string, FileState> {
+    const partial = this.#changes
+      .entries()
+      .filter(([path, { owner }]) => owner !== script && (!isCache(path) || RAW_COVERAGE.test(path)));
+    return new Map(partial.map(([path, { state }]) => [path, state]));
   }
+
+  /**
+   * Each worker has only some of the files that the tests of an earlier start have written.
+   * @returns one of those that a failure of these tests names, and that they may therefore have missed
+   */
+  findMissedFile(earlier: DividedStart): string | undefined {
+    const failed = this.scheduler?.report().cases.filter(({ verdict }) => verdict === 'failed') ?? [];
+    const texts = failed.flatMap((one) => failedAttempts(one)).map(({ message, output }) => [message, output].join());
+    const root = posix.join('/', this.start.folder ?? '.');
+    return earlier.#changes
+      .keys()
+      .filter((path) => !isCache(path) && !this.#changes.has(path))
+      .find((path) => texts.some((text) => text.includes(posix.relative(root, `/${path}`))));
+  }
+}
+
+/** @param earlier what the earlier steps have left, on any worker */
+function stateOf(path: string, { listing }: StepFiles, earlier: FileState = 'deleted'): FileState {
+  const size = listing.get(path)?.size;
+  if (size === undefined || earlier === 'filled') return earlier;
+  return size > 0 ? 'filled' : 'empty';
 }
 
 function expectingTests(framework: Framework, allowsEmpty: boolean): Framework {

@@ -16,6 +16,7 @@ export class HeldScript {
   /** By their keys. */
   readonly #held = new Map<string, Start>();
   readonly #failed = new AbortController();
+  readonly #beganMs = performance.now();
   #pauseLimits: StepControl['pauseLimits'];
 
   constructor(copy: CopyWorkspace, onStart: (start: Start) => void) {
@@ -26,6 +27,10 @@ export class HeldScript {
 
   get held(): ReadonlyMap<string, Start> {
     return this.#held;
+  }
+
+  get ageMs(): number {
+    return performance.now() - this.#beganMs;
   }
 
   /** Call it once. @throws WorkerLost; what `fail` has got */
@@ -41,6 +46,9 @@ export class HeldScript {
       const ran = await this.#copy.run(withHooks(step, this.#starts), folder, { ...control, signal });
       this.#failed.signal.throwIfAborted();
       return ran;
+    } catch (error) {
+      this.fail(error);
+      throw error;
     } finally {
       ended.abort();
       requests.stop();
@@ -58,7 +66,7 @@ export class HeldScript {
     throw new WorkerLost('the shell that watches its script has ended');
   }
 
-  /** Stops the script, so that `run` throws this error. */
+  /** Stops the script and the steps in its starts, so that they throw this error. */
   fail(error: unknown): void {
     this.#held.clear();
     this.#failed.abort(error);
@@ -89,8 +97,16 @@ export class HeldScript {
       script: `${enteringStart(this.#starts, start.id, place.folder)}\n${start.onWorker(script)}`,
       files: Object.fromEntries(Object.entries(files).map(([name, text]) => [name, start.onWorker(text)])),
     });
+    const failed = this.#failed.signal;
     return withMethods(branch, {
-      run: (step, folder, control) => branch.run(translate(step), folder, control).catch(failToo),
+      // The servers of a script end with it, so a result from after its failure says nothing about the tests.
+      async run(step, folder, control) {
+        failed.throwIfAborted();
+        const stop = AbortSignal.any([control.signal, failed]);
+        const ran = await branch.run(translate(step), folder, { ...control, signal: stop }).catch(failToo);
+        failed.throwIfAborted();
+        return ran;
+      },
       reset: (stop) => branch.reset(stop).catch(failToo),
     });
   }

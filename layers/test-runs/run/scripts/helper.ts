@@ -29,7 +29,9 @@ export class Helper {
   readonly #dependencies: HelperDependencies;
   readonly #called = Promise.withResolvers<void>();
   #isCalled = false;
+  /** Null: it has no worker, and has not asked for one. */
   #life: Promise<void> | null = null;
+  #dismissed = new AbortController();
   #loss: WorkerLost | null = null;
 
   constructor(slot: Slot<CopyWorkspace>, dependencies: HelperDependencies) {
@@ -58,6 +60,13 @@ export class Helper {
     this.prepare();
   }
 
+  /** Gives up its machine, or its place in the queue. The next `prepare` or `call` asks for a new one. */
+  dismiss(reason: WorkerLost): void {
+    this.script?.fail(reason);
+    this.#dismissed.abort(reason);
+    this.#dismissed = new AbortController();
+  }
+
   /** @throws WorkerLost once for each worker that can be replaced, and always if none can */
   throwIfLost(): void {
     const loss = this.#loss;
@@ -75,7 +84,8 @@ export class Helper {
   }
 
   async #live(): Promise<void> {
-    const { steps, step, signal, onChange, onError } = this.#dependencies;
+    const { steps, step, onChange, onError } = this.#dependencies;
+    const signal = AbortSignal.any([this.#dependencies.signal, this.#dismissed.signal]);
     try {
       await using copy = await this.#slot.open(signal, () => undefined);
       await steps.setUp(copy, signal);
@@ -86,10 +96,12 @@ export class Helper {
       await using running = new RunningStep(workspace, step(), { signal, outputTimeoutMs: LIMITS.testSilenceMs });
       const { exitCode, output, timeout } = await running.ended;
       const end = timeout ?? `ended with exit code ${exitCode}`;
-      throw new WorkerLost(`its script ${end} before it reached the tests: ${lastLine(output)}`, 'giveUp');
+      const loss = new WorkerLost(`its script ${end} before it reached the tests: ${lastLine(output)}`, 'giveUp');
+      script.fail(loss);
+      throw loss;
     } catch (error) {
-      if (signal.aborted) return;
-      if (error instanceof WorkerLost) this.#loss = error;
+      if (signal.aborted) this.#life = null;
+      else if (error instanceof WorkerLost) this.#loss = error;
       else onError(error);
     } finally {
       this.script = null;

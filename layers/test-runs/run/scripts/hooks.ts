@@ -37,14 +37,17 @@ function preparing(starts: string): string {
   return `mkdir -p ${starts} && { mkfifo ${starts}/requests 2>/dev/null || [ -p ${starts}/requests ]; } || exit`;
 }
 
-/** @param step the step of a whole command, with its observers */
+/**
+ * The shims are hard links, so that they keep their names if a script resolves their paths.
+ * @param step the step of a whole command, with its observers
+ */
 export function withHooks(step: Step, starts: string): Step {
   const script = `export QUORATE_TEST_STARTS="$_work"/${starts}
 (
   cd "$_work" && ${preparing(starts)}
   cd ${starts} && mkdir bin programs && cp "$QUORATE_TEST_IN/shim.sh" . && chmod +x shim.sh || exit
   for name in ${SHIMS}; do
-    if command -v $name >programs/$name; then ln -s ../shim.sh bin/$name || exit; fi
+    if command -v $name >programs/$name; then ln shim.sh bin/$name || exit; fi
   done
 ) || exit
 PATH=$QUORATE_TEST_STARTS/bin:$PATH

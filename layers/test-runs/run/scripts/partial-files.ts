@@ -7,14 +7,30 @@ import { forPaths, isInScope } from '../workers/listing.ts';
 const LONG_AGO = { date: '197101010000', beforeSeconds: 100_000_000 };
 
 /**
+ * What tests have left of a file, on all workers together. `filled`: some part has contents. `deleted`: they have done
+ * nothing else to it.
+ */
+export type FileState = 'deleted' | 'empty' | 'filled';
+
+/** Both functions print the paths of the placeholders that they write. */
+const PLACEHOLDERS = String.raw`_create() {
+  for _path; do [ -e "$_path" ] || [ -L "$_path" ] || { true >"$_path" && printf '%s\0' "$_path"; }; done
+}
+_fill() {
+  for _path; do [ -s "$_path" ] || [ -L "$_path" ] || { echo >"$_path" && printf '%s\0' "$_path"; }; done
+}`;
+
+/**
  * Notices if a script reads a file of which its worker has only a part, because other batches have written it too. Such
  * a file gets an old time of access, and a second link, which keeps the evidence if the script removes the file.
+ *
+ * A check such as `test -s` reads nothing, so placeholders make it find what it would after undivided tests.
  */
 export class PartialFiles {
   readonly #run: (script: string) => Promise<Buffer>;
   readonly #links: string;
-  readonly #all = new Set<string>();
-  /** The empty files that stand for those that only other workers have. */
+  readonly #all = new Map<string, FileState>();
+  /** The files that stand for those of other workers. They are empty, or have one empty line. */
   readonly #placeholders = new Set<string>();
   #firstRead: string | null = null;
 
@@ -32,16 +48,19 @@ export class PartialFiles {
   }
 
   /** Watches these files, and the earlier ones in the same scope. All paths are relative to the project. */
-  async watch(paths: readonly string[], scope: string): Promise<void> {
-    for (const path of paths) this.#all.add(path);
-    const watched = [...this.#all].filter((path) => isInScope(path, scope));
-    if (watched.length === 0) return;
+  async watch(files: ReadonlyMap<string, FileState>, scope: string): Promise<void> {
+    for (const [path, state] of files) this.#all.set(path, state);
+    const deleted = [...files.keys()].filter((path) => files.get(path) === 'deleted');
+    const watched = [...this.#all.keys()].filter((path) => isInScope(path, scope) && this.#all.get(path) !== 'deleted');
+    if (watched.length + deleted.length === 0) return;
     // Tests may have been running here while the script went on elsewhere.
     await this.pause(scope);
     const commands = [...Map.groupBy(watched, (path) => posix.dirname(path))].flatMap(([folder, some]) => {
       const links = quote(`${this.#links}/${folder}/`);
+      const filled = some.filter((path) => this.#all.get(path) === 'filled');
       return [
         `mkdir -p ${quote(`${PROJECT}/${folder}`)} ${links}`,
+        ...forPaths('_fill', PROJECT, filled),
         ...forPaths('_create', PROJECT, some),
         // A new time of change makes git read the file too.
         ...forPaths('touch -c', PROJECT, some),
@@ -49,8 +68,7 @@ export class PartialFiles {
         ...forPaths('ln -f', PROJECT, some, links),
       ];
     });
-    const create = `_create() { for _path; do [ -e "$_path" ] || [ -L "$_path" ] || { true >"$_path" && printf '%s\\0' "$_path"; }; done; }`;
-    const created = await this.#run([create, ...commands].join('\n'));
+    const created = await this.#run([PLACEHOLDERS, ...forPaths('rm -f', PROJECT, deleted), ...commands].join('\n'));
     for (const path of created.toString().split('\0').slice(0, -1))
       this.#placeholders.add(path.slice(PROJECT.length + 1));
   }
@@ -65,7 +83,8 @@ export class PartialFiles {
       `if [ -e bsd-stat ]; then set -- -f '%a %N'; else set -- -c '%X %n'; fi`,
       `find ${links} -type f -exec stat "$@" {} +`,
       `rm -rf ${links}`,
-      '_remove() { for _path; do [ -s "$_path" ] || rm -f "$_path"; done; }',
+      // The script may have replaced a placeholder.
+      '_remove() { for _path; do [ "$(head -c 2 "$_path")" ] || rm -f "$_path"; done; }',
       ...forPaths('_remove', PROJECT, placeholders),
     ];
     const listed = (await this.#run(script.join('\n'))).toString();

@@ -34,6 +34,12 @@ interface Decision {
   readonly obstacle?: NotDivided;
 }
 
+/** How an attempt of a script with divided starts has ended. `failedItself`: although its divided tests have passed. */
+type Ending = 'passed' | 'failedByTests' | 'failedItself' | 'stopped';
+
+const NEEDS_ONE_WORKER =
+  'the script has failed after its tests; if it needs what they leave in a server or outside the project, add --workers 1';
+
 /**
  * A script in one pool. To the scheduler it is one test, which the first worker runs. Each start of a framework in it is
  * held while its tests are divided, and then ends with their verdict. So the script decides what that verdict means.
@@ -53,6 +59,8 @@ export class ScriptRun implements AsyncDisposable {
   /** `settled`: another attempt would add nothing. `whole`: further attempts hold no start. */
   #state: 'dividing' | 'settled' | 'whole' = 'dividing';
   #hasPassed = false;
+  /** An attempt has failed for another reason than its divided tests. */
+  #hasFailedItself = false;
   #hasNoTests = false;
 
   constructor(options: ScriptRunOptions) {
@@ -87,7 +95,7 @@ export class ScriptRun implements AsyncDisposable {
     return {
       ...slot,
       open: async (signal, onPlaced) => {
-        const copy = await slot.open(signal, onPlaced);
+        const copy = await this.#workers.openFirst(slot, signal, onPlaced);
         return withMethods(copy, {
           // The other steps of this worker only set it up and list its one test.
           run: (step, ...rest) => (step.showsOutput ? this.#attempt(copy, step, ...rest) : copy.run(step, ...rest)),
@@ -113,34 +121,74 @@ export class ScriptRun implements AsyncDisposable {
   async #attempt(copy: CopyWorkspace, step: Step, folder: string, control: StepControl): Promise<FinishedStep> {
     if (this.#state === 'whole') return await copy.run(step, folder, control);
     if (this.#state === 'settled') {
+      // The scheduler repeats the script for `--count`, but the divided tests have had their repetitions.
       await writeFile(join(folder, 'command.exit'), '0\n');
       return { exitCode: 0, output: '', folder, root: copy.work };
     }
+    const reached = new Set<string>();
     const script: HeldScript = new HeldScript(copy, (start) => {
+      reached.add(start.key);
       this.#answer(script, start).catch((error: unknown) => script.fail(error));
     });
     this.#workers.first = script;
     const ran = await script.run(step, folder, control).finally(() => (this.#workers.first = null));
     await this.stopTests();
+    // A lost worker may have had other starts, as when an argument contains the time. Their tests do not count.
+    if (ran.exitCode === 0) for (const key of this.#divided.keys()) if (!reached.has(key)) this.#divided.delete(key);
     if (this.divided.length === 0) {
       if (ran.exitCode !== null) await this.#noteWhole(ran.exitCode);
       return ran;
     }
-    const hasFailedTests = this.divided.some(({ scheduler }) => scheduler?.conclusion() === 'failed');
-    const doubt = ran.exitCode === null ? null : await doubtAbout(script, ran.exitCode !== 0 && !hasFailedTests);
+    const ending = await this.#endingOf(ran);
+    const doubt = await this.#doubtAbout(script, ending);
     if (doubt !== null) {
-      this.#notify(`\`${this.#options.script.id}\` runs again as one test on one worker, because ${copy.mask(doubt)}`);
+      this.#notify(`\`${this.#options.script.id}\` runs again as one test on one worker, because ${doubt}`);
       this.#divided.clear();
       await Promise.all([this.#stopDividing(), copy.reset(control.signal), emptyFolder(folder)]);
       control.pauseLimits?.(false);
       return await copy.run(step, folder, control);
     }
-    this.#hasPassed = ran.exitCode === 0;
-    const isExplained = ran.exitCode !== null && !this.#hasPassed && hasFailedTests;
-    if (this.#hasPassed || isExplained) this.#state = 'settled';
+    this.#hasPassed = ending === 'passed';
+    if (ending === 'stopped' || ending === 'failedItself') this.#hasFailedItself = true;
+    else if (!(await this.#hasUndividedCases(ran))) this.#state = 'settled';
+    if (ending === 'failedItself' && this.#workers.haveHelped) this.#notify(NEEDS_ONE_WORKER);
     // The batches have returned their own files, and those of the other steps are not results of tests.
     const files = ran.files && { files: { ...ran.files, written: [], deleted: [] } };
-    return { ...ran, ...files, ...(isExplained && { exitCode: 0, isFailureExplained: true }) };
+    return { ...ran, ...files, ...(ending === 'failedByTests' && { exitCode: 0, isFailureExplained: true }) };
+  }
+
+  async #endingOf({ exitCode }: FinishedStep): Promise<Ending> {
+    if (exitCode === null) return 'stopped';
+    if (exitCode === 0) return 'passed';
+    const decisions = await Promise.all(this.#decisions.values());
+    return decisions.some(({ answer }) => answer === 1) ? 'failedByTests' : 'failedItself';
+  }
+
+  /** Why the exit code of a script may differ from the one that it would have had alone, or null. */
+  async #doubtAbout({ partialFiles }: HeldScript, ending: Ending): Promise<string | null> {
+    if (ending === 'stopped') return null;
+    const read = await partialFiles.findRead();
+    if (read !== null) return `it reads ${read}, of which each batch has written only its own part`;
+    switch (ending) {
+      case 'passed':
+        // A retry gets the earlier verdicts, so it lacks the effects of the tests, which may have caused the failure.
+        return this.#hasFailedItself ? 'it has failed after its tests, and passed without them' : null;
+      case 'failedItself':
+        return partialFiles.exist ? 'it has failed, and may need files that its tests write' : null;
+      case 'failedByTests': {
+        const [missed] = this.divided.flatMap((later, at, all) =>
+          all.slice(0, at).flatMap((earlier) => later.findMissedFile(earlier) ?? []),
+        );
+        return missed === undefined ? null : `its tests may need ${missed}, which earlier tests write`;
+      }
+    }
+  }
+
+  /** Whether the script has also run tests itself. Only further attempts retry or repeat those. */
+  async #hasUndividedCases(ran: FinishedStep): Promise<boolean> {
+    const { framework, script } = this.#options;
+    const { results } = await framework.readResults([testOfCommand(script.id)], ran);
+    return results.get(script.id)?.cases.some(({ name }) => name !== script.id) ?? false;
   }
 
   async #noteWhole(exitCode: number): Promise<void> {
@@ -169,7 +217,7 @@ export class ScriptRun implements AsyncDisposable {
     if (answer === null) return;
     this.#workers.noteAnswer(start.key, answer);
     if (divided !== undefined && script.held.has(start.key))
-      await script.partialFiles.watch(answer === 'run' ? [] : divided.filesPartialFor(script), divided.scope);
+      await script.partialFiles.watch(answer === 'run' ? new Map() : divided.filesPartialFor(script), divided.scope);
     script.answer(start, answer);
   }
 
@@ -177,7 +225,7 @@ export class ScriptRun implements AsyncDisposable {
     const { context, script, cwd } = this.#options;
     if (start.folder === null) return { answer: 'run' };
     const folder = posix.relative(`/${cwd}`, `/${start.folder}`) || '.';
-    const text = context.secrets.mask(textOf(start));
+    const text = textOf(start, (word) => context.secrets.mask(word));
     let divided: DividedStart | undefined;
     try {
       const framework = await script.detect({ command: start.command, folder, env: start.env });
@@ -218,16 +266,6 @@ export class ScriptRun implements AsyncDisposable {
   #notify(text: string): void {
     this.#options.context.onEvent({ kind: 'notice', text });
   }
-}
-
-/**
- * Why the exit code of a script may differ from the one that it would have had alone, or null.
- * @param hasFailedItself it has failed although its tests have passed
- */
-async function doubtAbout({ partialFiles }: HeldScript, hasFailedItself: boolean): Promise<string | null> {
-  const path = await partialFiles.findRead();
-  if (path !== null) return `it reads ${path}, of which each batch has written only its own part`;
-  return hasFailedItself && partialFiles.exist ? 'it has failed, and may need files that its tests write' : null;
 }
 
 async function emptyFolder(folder: string): Promise<void> {

@@ -2,11 +2,16 @@ import { withTimeout } from '../../../../src/async/with-timeout.ts';
 import { abortable, Condition } from '../../../../src/async/wait.ts';
 import { GRACE_MS } from '../dispatch/dispatcher.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
-import { type Site, type Slot, withMethods, type Workspace } from '../workers/workspace.ts';
+import { type Site, type Slot, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import type { DividedStart } from './divided-start.ts';
 import type { HeldScript } from './held-script.ts';
 import { Helper, type HelperDependencies } from './helper.ts';
 import type { Answer } from './hooks.ts';
+
+/** If a new first worker gets no machine within this time, the helpers give up theirs. */
+const PLACEMENT_MS = 5000;
+/** A helper is late when it has needed this many times as long as the first worker to reach a start, plus a margin. */
+const LATE = { factor: 2, marginMs: 5000 };
 
 /** One worker, which takes part in one start at a time. */
 interface Seat {
@@ -22,14 +27,19 @@ interface Seat {
 export class ScriptWorkers implements AsyncDisposable {
   /** The script whose exit code counts. Null between its attempts. */
   first: HeldScript | null = null;
+  /** Whether a helper has taken part in a start. */
+  haveHelped = false;
   /** What the first worker has been told, by the keys of its starts. */
   readonly #answers = new Map<string, Answer>();
-  readonly #open = new Set<DividedStart>();
+  /** The starts whose tests are running, and for how much longer their retries may wait for helpers. */
+  readonly #open = new Map<DividedStart, { patienceMs: number }>();
   readonly #seats: readonly Seat[];
   readonly #pool: string;
   readonly #repeatsTests: boolean;
   readonly #changed = new Condition();
   readonly #stop = new AbortController();
+  /** No helper may ask for a machine, because the first worker waits for one. */
+  #isFirstQueued = false;
 
   /**
    * @param slots all slots of the pool, with their names. The caller opens the first
@@ -50,13 +60,32 @@ export class ScriptWorkers implements AsyncDisposable {
     }));
   }
 
+  /** Helpers keep their machines until the script ends, so they could keep a replacement of the first worker out. */
+  async openFirst(slot: Slot<CopyWorkspace>, signal: AbortSignal, onPlaced: () => void): Promise<CopyWorkspace> {
+    const timer = setTimeout(() => {
+      this.#isFirstQueued = true;
+      const reason = new WorkerLost('the worker that runs the script needs a machine');
+      for (const { helper } of this.#seats) helper?.dismiss(reason);
+    }, PLACEMENT_MS);
+    try {
+      return await slot.open(signal, () => {
+        clearTimeout(timer);
+        onPlaced();
+      });
+    } finally {
+      clearTimeout(timer);
+      this.#isFirstQueued = false;
+      this.update();
+    }
+  }
+
   /** @returns the workers for a start, until `close` is called */
   open(divided: DividedStart): Site {
-    for (const other of this.#open) {
+    for (const other of this.#open.keys()) {
       // Nothing shows which of two equal starts a helper has reached, and they may differ in their variables.
       if (other.start.call === divided.start.call) other.needsFirstWorker = divided.needsFirstWorker = true;
     }
-    this.#open.add(divided);
+    this.#open.set(divided, { patienceMs: LATE.factor * (this.first?.ageMs ?? 0) + LATE.marginMs });
     const seats = divided.needsFirstWorker ? this.#seats.slice(0, 1) : this.#seats;
     for (const { helper } of seats) helper?.prepare();
     this.update();
@@ -80,9 +109,10 @@ export class ScriptWorkers implements AsyncDisposable {
    * and never those after the last tests.
    */
   update(): void {
-    if (this.#stop.signal.aborted) return this.#changed.notify();
-    const shared = [...this.#open].filter(({ needsFirstWorker }) => !needsFirstWorker);
+    if (this.#stop.signal.aborted || this.#isFirstQueued) return this.#changed.notify();
+    const shared = [...this.#open.keys()].filter(({ needsFirstWorker }) => !needsFirstWorker);
     const isRepeated = this.#repeatsTests && shared.some(({ scheduler }) => scheduler !== null);
+    // This many workers, including the first, can have a share of the open tests.
     const demand = isRepeated ? Infinity : shared.reduce((sum, { units }) => sum + units, 0);
     for (const [at, { helper }] of this.#seats.entries()) {
       if (at < demand) helper?.call();
@@ -132,6 +162,7 @@ export class ScriptWorkers implements AsyncDisposable {
       const start = script?.held.get(divided.start.key);
       if (script && start && this.#nextFor(seat) === divided) {
         seat.worksOn = divided;
+        this.haveHelped ||= seat.helper !== null;
         const entered = await script.enter(start, divided.scope, signal).catch((error: unknown) => {
           seat.worksOn = null;
           throw error;
@@ -144,10 +175,8 @@ export class ScriptWorkers implements AsyncDisposable {
 
   #lend(seat: Seat, divided: DividedStart, workspace: Workspace): Workspace {
     return withMethods(workspace, {
-      // The steps of a helper may have caused the failure, as by emptying a shared database. A retry waits for them.
       reset: async (signal) => {
-        while (divided.hasFailure && this.#seats.some(({ helper }) => helper?.isAdvancing))
-          await abortable(this.#changed.next(), signal);
+        if (divided.hasFailure) await this.#beforeRetry(divided, signal);
         await workspace.reset(signal);
       },
       [Symbol.asyncDispose]: async () => {
@@ -156,6 +185,19 @@ export class ScriptWorkers implements AsyncDisposable {
         this.update();
       },
     });
+  }
+
+  /**
+   * The steps of a helper may have caused a failure, as by emptying a shared database, so retries wait for those steps.
+   * The wait has a limit, because a helper may itself wait for a lock that the first worker holds.
+   */
+  async #beforeRetry(divided: DividedStart, signal: AbortSignal): Promise<void> {
+    const open = this.#open.get(divided) ?? { patienceMs: 0 };
+    const deadline = performance.now() + open.patienceMs;
+    while (open.patienceMs > 0 && this.#seats.some(({ helper }) => helper?.isAdvancing)) {
+      await withTimeout(abortable(this.#changed.next(), signal), open.patienceMs);
+      open.patienceMs = Math.min(open.patienceMs, deadline - performance.now());
+    }
   }
 
   /** Of the starts that a free worker can take part in, the one that has the fewest workers. */

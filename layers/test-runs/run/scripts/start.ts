@@ -73,14 +73,17 @@ function startOf(fields: readonly string[], work: string): Omit<Start, 'key'> {
   };
 }
 
-/** The command much as a script has it: `jest src` for `/usr/bin/node /app/node_modules/jest/bin/jest.js src`. */
-export function textOf({ command, folder }: Start): string {
+/**
+ * The command much as a script has it: `jest src` for `/usr/bin/node /app/node_modules/jest/bin/jest.js src`.
+ * @param mask gets each word before it is quoted, because an escape would hide a secret from it
+ */
+export function textOf({ command, folder }: Start, mask: (text: string) => string): string {
   const [program = '', main = '', ...args] = command;
   const tool = /playwright(\/test)?\/cli\.js$/.test(main) ? 'playwright' : posix.parse(main).name;
   const isTool = program.startsWith(INTERPRETERS) && INSTALLED_TOOL.test(main);
   const words = isTool ? [tool, ...args] : [posix.basename(program), ...command.slice(1)];
   const own = posix.join(WORK_FOLDER, PROJECT, folder ?? '.', '/');
-  return commandText(words.map((word) => word.replaceAll(own, '').replaceAll(WORK_FOLDER, '…')));
+  return commandText(words.map((word) => mask(word).replaceAll(own, '').replaceAll(WORK_FOLDER, '…')));
 }
 
 /** Whether other parts of the script may change files while this start is held. */

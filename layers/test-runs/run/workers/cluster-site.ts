@@ -242,7 +242,13 @@ async function startWorker(
   onPlaced: () => void,
 ): Promise<JobView> {
   const { id } = await submitWithCache(holderOf(worker), (spec) => client.jobs.submit(spec, { signal }));
-  return await untilRunning(client, id, signal, onPlaced);
+  try {
+    return await untilRunning(client, id, signal, onPlaced);
+  } catch (error) {
+    // The run goes on without this worker, whose job would take the place of another.
+    if (signal.reason instanceof WorkerLost) await client.jobs.cancel(id).catch(() => undefined);
+    throw error;
+  }
 }
 
 /** Attached workers end with their shells. If this fails, the others end later, because their client is gone. */

@@ -102,16 +102,17 @@ it.each([
 
 it('prints the output of a whole command as it arrives, and again only if its worker was lost', async () => {
   const { show, heartbeat } = openLog();
-  const output = (index: number, text: string): TestRunEvent => ({ kind: 'output', batch: batchOf(index, 'a'), text });
+  const batches = [batchOf(0, 'a'), batchOf(1, 'a'), batchOf(2, 'a')] as const;
+  const output = (index: 0 | 1 | 2, text: string): TestRunEvent => ({ kind: 'output', batch: batches[index], text });
   await show(listed('command', testOf('a')));
   expect(await show(output(0, '1%\r\x1b[3'), output(0, '2m99%\r\n..'))).toBe('99%\n');
   expect(await heartbeat()).toBe('quorate: running: .. (10s)\n');
   expect(await show(output(1, 'wrong\nend'))).toBe('wrong\n');
   const exit = { ...PAYS, name: 'a', message: 'the exit code was 1', outside: true, isSummary: true } as const;
-  const batch = batchOf(1, 'a');
+  const batch = batches[1];
   expect(await show(ended(batch, PAYS, exit), output(1, 'ed'))).toBe('');
   expect(await show({ kind: 'batchEnded', batch, failures: [PAYS, exit], open: 1 })).toBe('ended\n');
-  expect(await show(output(2, 'wrong\n'), ended(batchOf(2, 'a'), PAYS, exit))).toBe('');
+  expect(await show(output(2, 'wrong\n'), ended(batches[2], PAYS, exit))).toBe('');
 });
 
 it('ends with the errors of the whole run, the names of failures, the counts and what to do next', async () => {
@@ -175,8 +176,9 @@ it('prints a command that repeats only the failures', async () => {
 
 it('has the notices in its JSON, also if the run ends without a report', async () => {
   const { path } = await projectFolder({});
+  const whole = ['node', '--test', '--test-shard=1/1'];
   const run = (...flags: readonly string[]) =>
-    startHere(['test', '-C', path, '--local', '--no-history', '--json', ...flags, '--', 'sh', '-c', 'exit 0'], {
+    startHere(['test', '-C', path, '--local', '--no-history', '--json', ...flags, '--', ...whole], {
       PATH: process.env['PATH']!,
     }).ended;
   const notice = expect.stringContaining('runs as one test') as string;

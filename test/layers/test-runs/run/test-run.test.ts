@@ -42,7 +42,7 @@ describe('runTests', () => {
       { 'a.sh': 'test -e prepared', 'b.sh': 'echo "wrong $WHAT"; exit 1' },
       { workers: { count: 1, prepare, env: { WHAT: 'sum' } } },
     );
-    const report = await run();
+    const { allowsEmpty: _, ...report } = await run();
     const page = join(path, '.quorate-test/report.html');
     expect(events.filter(({ kind }) => kind !== 'testsEnded')).toMatchObject([
       { kind: 'preparing', job: null },
@@ -59,16 +59,6 @@ describe('runTests', () => {
     const { result, cases } = await run('cache', 'batchEnded');
     expect([result, ...cases.map(({ verdict }) => verdict)]).toEqual(['interrupted', 'passed', 'notRun']);
     expect(events.at(-1)?.kind).toBe('finished');
-  });
-
-  it('says that workers lack what an earlier command of a divided script starts', async () => {
-    const { run } = await suiteOf(
-      { 'db.sh': ':', 'a.test.js': `require('node:test')('a', { skip: true }, () => {});` },
-      { command: ['sh', '-c', 'sh db.sh && node --test'], list: undefined, split: 'file' },
-    );
-    const { result, notices } = await run();
-    expect(result).toBe('passed');
-    expect(notices).toContainEqual(expect.stringContaining('`sh db.sh` runs once before the workers start'));
   });
 
   it('passes although the history is unavailable', async () => {

@@ -5,9 +5,11 @@
 
 starts=$QUORATE_TEST_STARTS
 inputs=$QUORATE_TEST_IN
-exec 7>&1
+# A command substitution has its own descriptors 1 and 2, so the checks below look at these copies.
+exec 6>&2 7>&1
 
-inode_of() { ls -iL "$1" 2>/dev/null | awk '{ print $1 }'; }
+inode_of() { ls -idL "$1" 2>/dev/null | sed 's/^ *//; s/ .*//'; }
+is_shown() { inode=$(inode_of "/dev/fd/$1") && [ -n "$inode" ] && [ "$inode" = "$(inode_of "$inputs/output")" ]; }
 package_script_of() { tr '\0' '\n' <"/proc/$1/environ" | grep -E '^npm_(lifecycle_event|package_name)=' | sort; }
 is_same_stream() { [ "/proc/$1/fd/$2" -ef "$3" ]; }
 
@@ -16,7 +18,7 @@ is_same_stream() { [ "/proc/$1/fd/$2" -ef "$3" ]; }
 is_only_labelled() {
   process=$$
   until is_same_stream "$process" 1 "$inputs/output"; do
-    parent=$(awk '$1 == "PPid:" { print $2 }' "/proc/$process/status") && [ "$parent" -gt 1 ] || return
+    parent=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$process/status") && [ "$parent" -gt 1 ] || return
     if ! is_same_stream "$parent" 1 "/proc/$process/fd/1"; then
       [ -S "/proc/$process/fd/1" ] || [ -p "/proc/$process/fd/1" ] || return
       [ "$(package_script_of "$parent")" != "$(package_script_of "$process")" ] || return
@@ -27,8 +29,9 @@ is_only_labelled() {
 
 if [ -f /dev/fd/2 ]; then
   output=redirected
-elif [ "$(inode_of /dev/fd/7)" = "$(inode_of "$inputs/output")" ]; then
-  output=shown
+elif is_shown 7; then
+  # Some frameworks print their results to standard error. The script cannot read those from /dev/null.
+  if is_shown 6 || [ -c /dev/fd/6 ]; then output=shown; else output=redirected; fi
 elif is_only_labelled; then
   output=labelled
 else

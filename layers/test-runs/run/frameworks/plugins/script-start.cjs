@@ -18,13 +18,16 @@ function ask() {
   if (status !== RUN) process.exit(status ?? 1);
   // What the tests start is a part of them.
   delete env.QUORATE_TEST_STARTS;
+  env.PATH &&= env.PATH.replaceAll(SHIMS, '');
 }
 
-/** @param {string[]} pairs the variables of a child process */
-function withHooks(pairs) {
+/** @param {{ args: string[], envPairs: string[] }} child */
+function withHooks({ args, envPairs: pairs }) {
   if (!pairs.some((pair) => pair.startsWith('QUORATE_TEST_STARTS='))) return pairs;
+  // A shim is a shell script, and a shell may drop variables with names such as `INPUT_MY-NAME`.
+  const shims = args[1] === '-c' || pairs.every((pair) => /^\w+=/.test(pair)) ? SHIMS : '';
   return pairs.map((pair) => {
-    if (pair.startsWith('PATH=')) return `PATH=${SHIMS}${pair.slice('PATH='.length).replaceAll(SHIMS, '')}`;
+    if (pair.startsWith('PATH=')) return `PATH=${shims}${pair.slice('PATH='.length).replaceAll(SHIMS, '')}`;
     return pair.startsWith('NODE_OPTIONS=') && !pair.includes(OPTION) ? `${pair} ${OPTION}` : pair;
   });
 }
@@ -33,7 +36,7 @@ function withHooks(pairs) {
 function keepHooksInChildren() {
   const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
   ChildProcess.prototype.spawn = function (child) {
-    child.envPairs &&= withHooks(child.envPairs);
+    child.envPairs &&= withHooks(child);
     return spawn.call(this, child);
   };
 }

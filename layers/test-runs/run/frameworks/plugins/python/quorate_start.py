@@ -50,4 +50,6 @@ def ask() -> None:
     if code != RUN:
         os._exit(1 if code < 0 else code)
     # What the tests start is a part of them.
-    del os.environ["QUORATE_TEST_STARTS"]
+    shims = os.path.join(os.environ.pop("QUORATE_TEST_STARTS"), "bin")
+    if "PATH" in os.environ:
+        os.environ["PATH"] = os.environ["PATH"].replace(shims + ":", "")
