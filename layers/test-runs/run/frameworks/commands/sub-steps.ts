@@ -8,8 +8,6 @@ import { readExitCode } from '../common/step-files.ts';
 export interface SubStep {
   readonly key: number;
   readonly step: Step;
-  /** The folder to which its script changes, relative to that of the command. */
-  readonly folder?: string;
 }
 
 /** Runs all steps, also after a failure, and ends with the first exit code that is not 0. */
@@ -29,19 +27,11 @@ export async function resultOfSubStep(result: StepResult, key: number): Promise<
   return { ...result, exitCode, folder: join(result.folder, `part-${key}`) };
 }
 
-/** The files for `conclude` that one step has left in a batch, by their own names. */
-export function finalFilesOf(key: number, files: Readonly<Record<string, string>>): Record<string, string> {
-  const prefix = `final-${key}-`;
-  const own = Object.entries(files).filter(([name]) => name.startsWith(prefix));
-  return Object.fromEntries(own.map(([name, text]) => [name.slice(prefix.length), text]));
-}
-
-function scriptOf({ key, step, folder = '.' }: SubStep): string {
+function scriptOf({ key, step }: SubStep): string {
   const part = `part-${key}`;
   const moves = Object.keys(step.files ?? {}).map(
     (name) => `mv "$QUORATE_TEST_IN"/${quote(`${key}-${name}`)} "$QUORATE_TEST_IN"/${part}/${quote(name)} || exit`,
   );
-  const rebase = folder === '.' ? '' : `s|^SF:\\([^/]\\)|SF:${folder.replace(/[\\|&]/g, '\\$&')}/\\1|`;
   return `mkdir -p "$QUORATE_TEST_IN/${part}" "$QUORATE_TEST_OUT/${part}" "$QUORATE_TEST_BUILD/${part}" || exit
 ${moves.join('\n')}
 : >"$QUORATE_TEST_OUT/${part}.exit"
@@ -53,7 +43,7 @@ quorate_code=$?
 echo $quorate_code >"$QUORATE_TEST_OUT/${part}.exit"
 [ $quorate_first != 0 ] || quorate_first=$quorate_code
 for quorate_file in "$QUORATE_TEST_OUT/${part}"/coverage*; do
-  [ ! -f "$quorate_file" ] || sed ${quote(rebase)} "$quorate_file" >"$QUORATE_TEST_OUT/coverage-${key}-\${quorate_file##*/}"
+  [ ! -f "$quorate_file" ] || cp "$quorate_file" "$QUORATE_TEST_OUT/coverage-${key}-\${quorate_file##*/}"
 done
 for quorate_file in "$QUORATE_TEST_OUT/${part}"/final*; do
   [ ! -f "$quorate_file" ] || cp "$quorate_file" "$QUORATE_TEST_OUT/final-${key}-\${quorate_file##*/}"
