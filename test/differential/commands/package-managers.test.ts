@@ -19,7 +19,8 @@ describe('with pnpm', needs('pnpm'), () => {
       ...SHARED,
       'p/a/package.json': member('a', 'node --test'),
       'p/a/a.test.js': meeting('a'),
-      'p/b/package.json': member('b', 'node --test'),
+      // The second worker reaches the other package first, in which it has no share.
+      'p/b/package.json': member('b', 'sleep $QUORATE_TEST_WORKER; node --test'),
       'p/b/b.test.js': meeting('b'),
     };
     const run = await runScript(files, 'pnpm -r --workspace-concurrency=2 test');

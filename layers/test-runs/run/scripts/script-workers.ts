@@ -111,9 +111,7 @@ export class ScriptWorkers implements AsyncDisposable {
   update(): void {
     if (this.#stop.signal.aborted || this.#isFirstQueued) return this.#changed.notify();
     const shared = [...this.#open.keys()].filter(({ needsFirstWorker }) => !needsFirstWorker);
-    const isRepeated = this.#repeatsTests && shared.some(({ scheduler }) => scheduler !== null);
-    // This many workers, including the first, can have a share of the open tests.
-    const demand = isRepeated ? Infinity : shared.reduce((sum, { units }) => sum + units, 0);
+    const demand = shared.reduce((sum, divided) => sum + this.#demandOf(divided), 0);
     for (const [at, { helper }] of this.#seats.entries()) {
       if (at < demand) helper?.call();
       const script = helper?.script;
@@ -204,10 +202,18 @@ export class ScriptWorkers implements AsyncDisposable {
   #nextFor(seat: Seat): DividedStart | undefined {
     if (seat.worksOn !== null) return undefined;
     const workersOf = (divided: DividedStart): number => this.#seats.filter((one) => one.worksOn === divided).length;
+    // A helper that joined a start without a share for it would be missing from those that it reaches later.
+    const needsHelper = (divided: DividedStart): boolean =>
+      !divided.needsFirstWorker && workersOf(divided) < this.#demandOf(divided);
     return [...seat.wantedBy]
       .filter(({ start }) => this.#scriptOf(seat)?.held.has(start.key))
-      .filter(({ needsFirstWorker }) => seat.helper === null || !needsFirstWorker)
+      .filter((divided) => seat.helper === null || needsHelper(divided))
       .toSorted((a, b) => workersOf(a) - workersOf(b))[0];
+  }
+
+  /** How many workers, including the first, can have a share of the tests of a start. */
+  #demandOf({ scheduler, units }: DividedStart): number {
+    return this.#repeatsTests && scheduler !== null ? Infinity : units;
   }
 
   #scriptOf({ helper }: Seat): HeldScript | null {

@@ -2,7 +2,6 @@ import type { JobView } from '../../../../src/api/views/views.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { ExecSession } from '../../../../src/client/streams/exec-in-job.ts';
-import { isolationOf } from '../../../../src/jobs/isolation.ts';
 import { HOLD } from '../../../../node/client/held-job.ts';
 import { exitCodeOfSignal } from '../../../../node/client/job-exit.ts';
 import { ControlShell } from './control-shell.ts';
@@ -44,7 +43,7 @@ export async function jobWorkspace(
       ...(await inspect(job.attempts.at(-1)?.runner ?? '', labels, control)),
       serial: labels['serial'],
       deviceType: device?.trim() ? deviceTypeOf(labels) : undefined,
-      hasOwnNetwork: (isolationOf(job.spec) ?? 'process') !== 'process',
+      hasOwnNetwork: job.spec.image !== undefined || job.spec.isolation === 'sandbox',
       work,
       mask: (text) => secrets.mask(text),
       scriptOf: (step, number) =>
