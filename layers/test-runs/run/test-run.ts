@@ -315,6 +315,8 @@ function checkLostTests(run: TestRun, results: RunResults, history: SuiteHistory
   const report = results.report();
   // The cases of a test that has not run are unknown.
   if (report.cases.some(({ verdict }) => verdict === 'notRun')) return false;
+  // A script may have ended at its failure, before some of its tests.
+  if (run.framework.script !== undefined && results.conclusion() === 'failed') return false;
   // The history has the names with their secrets masked.
   const cases = report.cases.map((one) => maskNames(one, run.secrets));
   const last = history?.lastRun(selectionOf(run)) ?? { cases: [], branch: 'own' };

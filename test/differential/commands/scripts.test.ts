@@ -29,21 +29,23 @@ describe('the script decides what the verdict of its tests means', () => {
     expect([run.code, run.cases]).toEqual([0, ['a.test.js#a passed', 'b.test.js#b skipped']]);
   });
 
-  test('its own failure after the tests fails the run, and its retries do not repeat the tests', async () => {
-    const run = await runScript({ ...PASSING, run: 'node --test && exit 3' }, 'sh run');
-    expect([run.code, run.cases]).toEqual([1, [...BOTH, 'sh run#sh run failed']]);
-    expect(run.report.cases.map(({ attempts }) => attempts.length)).toEqual([1, 1, 3]);
+  test('its own failure after the tests fails the run, and is not retried', async () => {
+    const run = await runScript({ ...PASSING, run: `node --test && ${note('after')} && exit 3` }, 'sh run');
+    expect(run.cases).toEqual(['#error outside of the tests failed', ...BOTH]);
+    expect(run.printed).toContain('ended with exit code 3');
+    expect(run.log).toEqual(['after']);
   });
 
-  test('its own failure can be flaky', async () => {
-    const run = await runScript({ ...PASSING, run: `node --test && ${FLAKY}` }, 'sh run');
+  test('a failure of its undivided tests can be flaky', async () => {
+    const own = `echo 1..1; if ${FLAKY}; then echo ok 1 own; else echo not ok 1 own; false; fi`;
+    const run = await runScript({ ...PASSING, run: `node --test --test-reporter=dot && ${own}` }, 'sh run');
     expect(run.code, run.printed).toBe(0);
-    expect(run.cases).toContain('sh run#sh run flaky');
+    expect(run.cases).toContain('sh run#own flaky');
   });
 
   test('a failure that its tests cause is not flaky, although a retry without them passes', async () => {
-    const files = { 'a.test.js': `require('node:fs').mkdirSync('leak')`, run: 'node --test && [ ! -d leak ]' };
-    const run = await runScript(files, 'sh run');
+    const check = 'node --test --test-reporter=dot && echo 1..1 && echo ok 1 own && [ ! -d leak ]';
+    const run = await runScript({ 'a.test.js': `require('node:fs').mkdirSync('leak')`, run: check }, 'sh run');
     expect(run.code).toBe(1);
     expect(run.printed).toContain('because it has failed after its tests, and passed without them');
   });

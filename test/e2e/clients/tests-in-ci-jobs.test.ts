@@ -124,7 +124,7 @@ require('node:test')('waits', async () => {
     expect(code).toBe(0);
   });
 
-  it('and loses no test with a helper and the first worker, whose machines other jobs take', async () => {
+  it('and loses no test with an assistant and the first worker, whose machines other jobs take', async () => {
     const run = await startScript('node --test && echo after the tests');
     const other = () => team.jobs.submit({ project: 'shop', command: ['sleep', '600'] });
     const others = [await other(), await other()];

@@ -192,7 +192,7 @@ export class Dispatcher {
         await withTimeout(changed, TAKE_OVER_CHECK_MS);
       } else if (crew.isChecking() || (crew.isListing() && scheduler.conclusion() !== 'failed')) {
         await changed;
-      } else if (!mayCheck && scheduler.needsCheck() && steps.hasCheck()) {
+      } else if (!mayCheck && steps.hasLastStep(scheduler.needsCheck() ? 'conclude' : 'report')) {
         return;
       } else if (scheduler.needsCheck() || steps.awaitsReport()) {
         crew.enter(slot, 'checking');
@@ -215,7 +215,7 @@ export class Dispatcher {
 
   #concludeWithoutWorkers(scheduler: Scheduler): void {
     const { steps, onEvent } = this.#dependencies;
-    if (!steps.hasCheck()) return scheduler.skipCheck();
+    if (!steps.hasLastStep('conclude')) return scheduler.skipCheck();
     const text = 'the tests have passed, but no worker was left for the final check, such as that of the coverage';
     onEvent({ kind: 'notice', text });
   }

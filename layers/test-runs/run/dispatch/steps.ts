@@ -176,10 +176,10 @@ export class Steps {
     throw new DeviceLost(lastLine(ran.output), results);
   }
 
-  /** Whether the batches so far have left anything for `conclude`. */
-  hasCheck(): boolean {
+  /** Whether the batches so far have left anything for `conclude` or for `report`. */
+  hasLastStep(kind: 'conclude' | 'report'): boolean {
     const parts = this.#finalParts;
-    return parts.exceedLimit('check') || (this.#framework.conclude?.(parts.complete()) ?? null) !== null;
+    return parts.exceedLimit('check') || (this.#framework[kind]?.(parts.complete()) ?? null) !== null;
   }
 
   /** Whether `report` has yet to run, if tests have failed. */

@@ -115,8 +115,7 @@ export class DividedStart {
         const { files } = ran;
         if (files === undefined) return ran;
         for (const path of [...files.written, ...files.deleted]) {
-          // The last step merges the parts of a report.
-          const earlier = step.writesReports ? undefined : this.#changes.get(path);
+          const earlier = this.#changes.get(path);
           this.#changes.set(path, { owner: earlier ? null : script, state: stateOf(path, files, earlier?.state) });
         }
         return ran;

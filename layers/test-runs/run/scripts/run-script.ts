@@ -60,9 +60,12 @@ export async function runScript(
     laterSlots: mayUseOthers ? pools.map(({ slots, run }) => run.isWhole.then(() => slots.slice(1))) : [],
   };
   const onScheduled = (scheduler: Scheduler): void => onResults(new ScriptResults(scheduler, runs));
-  const scheduler = await dispatchTests({ ...context, onScheduled }, framework, own, signal).finally(() =>
-    Promise.all(pools.map(({ run }) => run.stopTests())),
-  );
+  let scheduler: Scheduler;
+  try {
+    scheduler = await dispatchTests({ ...context, onScheduled }, framework, own, signal);
+  } finally {
+    await Promise.all(pools.map(({ run }) => run.stopTests()));
+  }
 
   const frameworks = pools.flatMap(({ run }) => run.divided.map((divided) => divided.framework));
   if (frameworks.length > 0 && scheduler.report().cases.some(({ test, name }) => name !== test))

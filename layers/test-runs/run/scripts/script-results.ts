@@ -10,6 +10,7 @@ type Run = Pick<ScriptRun, 'divided' | 'hasPassed' | 'hasNoTests'>;
 
 interface Part {
   readonly scheduler: Scheduler;
+  readonly label: string;
   /** The script has passed although these tests have failed, as with `|| true`. */
   readonly isIgnored: boolean;
 }
@@ -30,13 +31,13 @@ export class ScriptResults implements RunResults {
 
   report(): Report {
     const own = this.#script.report();
-    const parts = this.#parts().map((part) => excusing(part, part.scheduler.report()));
+    const parts = this.#parts().map((part) => asPartOfScript(part, part.scheduler.report()));
     const tests = [...own.tests.filter(({ pool }) => !this.#isDivided(pool)), ...parts.flatMap((part) => part.tests)];
     return { ...this.#join(parts, own), tests };
   }
 
   decided(): Cases {
-    const parts = this.#parts().map((part) => excusing(part, part.scheduler.decided()));
+    const parts = this.#parts().map((part) => asPartOfScript(part, part.scheduler.decided()));
     return this.#join(parts, this.#script.decided());
   }
 
@@ -63,8 +64,10 @@ export class ScriptResults implements RunResults {
 
   #parts(): readonly Part[] {
     return [...this.#runs.values()].flatMap(({ divided, hasPassed }) =>
-      divided.flatMap(({ scheduler }) =>
-        scheduler === null ? [] : { scheduler, isIgnored: hasPassed && scheduler.conclusion() === 'failed' },
+      divided.flatMap(({ scheduler, label }) =>
+        scheduler === null
+          ? []
+          : { scheduler, label: label.text, isIgnored: hasPassed && scheduler.conclusion() === 'failed' },
       ),
     );
   }
@@ -97,14 +100,16 @@ export class ScriptResults implements RunResults {
   }
 }
 
-function excusing<Given extends Cases>({ isIgnored }: Part, report: Given): Given {
+function asPartOfScript<Given extends Cases>({ label, isIgnored }: Part, report: Given): Given {
+  // An error outside of the tests has no suite that would show its start.
+  const cases = report.cases.map((one) => (one.test === null ? { ...one, suite: label.trimEnd() } : one));
   const excused = (one: CaseReport): CaseReport => ({
     ...one,
     verdict: 'skipped',
     attempts: one.attempts.map((attempt) => ({ ...attempt, status: 'skipped', message: IGNORED_FAILURE })),
   });
-  if (!isIgnored) return report;
+  if (!isIgnored) return { ...report, cases };
   // The script alone would not have run the tests that are left after a failure either.
-  const cases = report.cases.filter(({ verdict }) => verdict !== 'notRun');
-  return { ...report, cases: cases.map((one) => (one.verdict === 'failed' ? excused(one) : one)) };
+  const begun = cases.filter(({ verdict }) => verdict !== 'notRun');
+  return { ...report, cases: begun.map((one) => (one.verdict === 'failed' ? excused(one) : one)) };
 }

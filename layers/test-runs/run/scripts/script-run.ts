@@ -37,6 +37,7 @@ interface Decision {
 /** How an attempt of a script with divided starts has ended. `failedItself`: although its divided tests have passed. */
 type Ending = 'passed' | 'failedByTests' | 'failedItself' | 'stopped';
 
+const NO_FRAMEWORK = 'it has started no known framework; --framework or --list can divide it';
 const NEEDS_ONE_WORKER =
   'the script has failed after its tests; if it needs what they leave in a server or outside the project, add --workers 1';
 
@@ -150,11 +151,14 @@ export class ScriptRun implements AsyncDisposable {
     }
     this.#hasPassed = ending === 'passed';
     if (ending === 'stopped' || ending === 'failedItself') this.#hasFailedItself = true;
-    else if (!(await this.#hasUndividedCases(ran))) this.#state = 'settled';
+    // Only undivided tests are worth another attempt. The other steps count like a final check, which is not retried.
+    const isSettled = ending !== 'stopped' && !(await this.#hasUndividedCases(ran));
+    if (isSettled) this.#state = 'settled';
     if (ending === 'failedItself' && this.#workers.haveHelped) this.#notify(NEEDS_ONE_WORKER);
     // The batches have returned their own files, and those of the other steps are not results of tests.
     const files = ran.files && { files: { ...ran.files, written: [], deleted: [] } };
-    return { ...ran, ...files, ...(ending === 'failedByTests' && { exitCode: 0, isFailureExplained: true }) };
+    if (ending === 'failedByTests') return { ...ran, ...files, exitCode: 0, omitsSummary: true };
+    return { ...ran, ...files, ...(isSettled && { omitsSummary: true }) };
   }
 
   async #endingOf({ exitCode }: FinishedStep): Promise<Ending> {
@@ -194,10 +198,8 @@ export class ScriptRun implements AsyncDisposable {
   async #noteWhole(exitCode: number): Promise<void> {
     const decisions = await Promise.all(this.#decisions.values());
     const obstacles = decisions.flatMap(({ obstacle }) => obstacle ?? []);
-    // A script that has failed may not have got as far as its tests.
-    const hint = exitCode === 0 ? '; --framework or --list can divide it' : '';
-    if (obstacles.length === 0)
-      this.#notify(wholeNotice(this.#options.script.id, `it has started no known framework${hint}`));
+    const reason = exitCode === 0 ? NO_FRAMEWORK : 'it has failed before starting any known framework';
+    if (obstacles.length === 0) this.#notify(wholeNotice(this.#options.script.id, reason));
     this.#hasNoTests = obstacles.length > 0 && obstacles.every((obstacle) => obstacle instanceof NoTests);
     await this.#stopDividing();
   }

@@ -5,40 +5,40 @@ import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type Site, type Slot, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import type { DividedStart } from './divided-start.ts';
 import type { HeldScript } from './held-script.ts';
-import { Helper, type HelperDependencies } from './helper.ts';
+import { Assistant, type AssistantDependencies } from './assistant.ts';
 import type { Answer } from './hooks.ts';
 
-/** If a new first worker gets no machine within this time, the helpers give up theirs. */
+/** If a new first worker gets no machine within this time, the assistants give up theirs. */
 const PLACEMENT_MS = 5000;
-/** A helper is late when it has needed this many times as long as the first worker to reach a start, plus a margin. */
+/** An assistant is late when it has needed this many times as long as the first worker to reach a start, plus a margin. */
 const LATE = { factor: 2, marginMs: 5000 };
 
 /** One worker, which takes part in one start at a time. */
 interface Seat {
   readonly name: string;
   /** Null: this is the first worker. */
-  readonly helper: Helper | null;
+  readonly assistant: Assistant | null;
   /** The starts that wait for this worker. */
   readonly wantedBy: Set<DividedStart>;
   worksOn: DividedStart | null;
 }
 
-/** Lends the workers of one pool to the open starts of a script, and moves the helpers on to those starts. */
+/** Lends the workers of one pool to the open starts of a script, and moves the assistants on to those starts. */
 export class ScriptWorkers implements AsyncDisposable {
   /** The script whose exit code counts. Null between its attempts. */
   first: HeldScript | null = null;
-  /** Whether a helper has taken part in a start. */
+  /** Whether an assistant has taken part in a start. */
   haveHelped = false;
   /** What the first worker has been told, by the keys of its starts. */
   readonly #answers = new Map<string, Answer>();
-  /** The starts whose tests are running, and for how much longer their retries may wait for helpers. */
+  /** The starts whose tests are running, and for how much longer their retries may wait for assistants. */
   readonly #open = new Map<DividedStart, { patienceMs: number }>();
   readonly #seats: readonly Seat[];
   readonly #pool: string;
   readonly #repeatsTests: boolean;
   readonly #changed = new Condition();
   readonly #stop = new AbortController();
-  /** No helper may ask for a machine, because the first worker waits for one. */
+  /** No assistant may ask for a machine, because the first worker waits for one. */
   #isFirstQueued = false;
 
   /**
@@ -47,25 +47,25 @@ export class ScriptWorkers implements AsyncDisposable {
    */
   constructor(
     slots: readonly Required<Slot<CopyWorkspace>>[],
-    options: Omit<HelperDependencies, 'signal' | 'onChange'> & { readonly repeatsTests: boolean },
+    options: Omit<AssistantDependencies, 'signal' | 'onChange'> & { readonly repeatsTests: boolean },
   ) {
     const dependencies = { ...options, signal: this.#stop.signal, onChange: () => this.update() };
     this.#pool = slots[0]?.pool ?? '';
     this.#repeatsTests = options.repeatsTests;
     this.#seats = slots.map((slot, at) => ({
       name: slot.name,
-      helper: at === 0 ? null : new Helper(slot, dependencies),
+      assistant: at === 0 ? null : new Assistant(slot, dependencies),
       wantedBy: new Set(),
       worksOn: null,
     }));
   }
 
-  /** Helpers keep their machines until the script ends, so they could keep a replacement of the first worker out. */
+  /** Assistants keep their machines until the script ends, so they could keep a replacement of the first worker out. */
   async openFirst(slot: Slot<CopyWorkspace>, signal: AbortSignal, onPlaced: () => void): Promise<CopyWorkspace> {
     const timer = setTimeout(() => {
       this.#isFirstQueued = true;
       const reason = new WorkerLost('the worker that runs the script needs a machine');
-      for (const { helper } of this.#seats) helper?.dismiss(reason);
+      for (const { assistant } of this.#seats) assistant?.dismiss(reason);
     }, PLACEMENT_MS);
     try {
       return await slot.open(signal, () => {
@@ -82,12 +82,12 @@ export class ScriptWorkers implements AsyncDisposable {
   /** @returns the workers for a start, until `close` is called */
   open(divided: DividedStart): Site {
     for (const other of this.#open.keys()) {
-      // Nothing shows which of two equal starts a helper has reached, and they may differ in their variables.
+      // Nothing shows which of two equal starts an assistant has reached, and they may differ in their variables.
       if (other.start.call === divided.start.call) other.needsFirstWorker = divided.needsFirstWorker = true;
     }
     this.#open.set(divided, { patienceMs: LATE.factor * (this.first?.ageMs ?? 0) + LATE.marginMs });
     const seats = divided.needsFirstWorker ? this.#seats.slice(0, 1) : this.#seats;
-    for (const { helper } of seats) helper?.prepare();
+    for (const { assistant } of seats) assistant?.prepare();
     this.update();
     const slots = seats.map((seat) => this.#slotOf(seat, divided));
     return { pools: [this.#pool], slots, mainSlot: slots[0] };
@@ -98,23 +98,23 @@ export class ScriptWorkers implements AsyncDisposable {
     this.update();
   }
 
-  /** Helpers get the same answer when they have to pass this start. */
+  /** Assistants get the same answer when they have to pass this start. */
   noteAnswer(key: string, answer: Answer): void {
     this.#answers.set(key, answer);
     this.update();
   }
 
   /**
-   * A helper passes a divided start only on its way to an open one. So it runs no step that the first worker has not run,
+   * An assistant passes a divided start only on its way to an open one. So it runs no step that the first worker has not run,
    * and never those after the last tests.
    */
   update(): void {
     if (this.#stop.signal.aborted || this.#isFirstQueued) return this.#changed.notify();
     const shared = [...this.#open.keys()].filter(({ needsFirstWorker }) => !needsFirstWorker);
     const demand = shared.reduce((sum, divided) => sum + this.#demandOf(divided), 0);
-    for (const [at, { helper }] of this.#seats.entries()) {
-      if (at < demand) helper?.call();
-      const script = helper?.script;
+    for (const [at, { assistant }] of this.#seats.entries()) {
+      if (at < demand) assistant?.call();
+      const script = assistant?.script;
       if (!script) continue;
       const isBehind = at < demand && shared.some(({ start }) => !script.held.has(start.key));
       for (const start of script.held.values()) {
@@ -125,10 +125,10 @@ export class ScriptWorkers implements AsyncDisposable {
     this.#changed.notify();
   }
 
-  /** Stops the helpers. A frozen machine does not delay that for long. */
+  /** Stops the assistants. A frozen machine does not delay that for long. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
-    await withTimeout(Promise.all(this.#seats.map(async ({ helper }) => await helper?.ended())), GRACE_MS);
+    await withTimeout(Promise.all(this.#seats.map(async ({ assistant }) => await assistant?.ended())), GRACE_MS);
   }
 
   #slotOf(seat: Seat, divided: DividedStart): Slot {
@@ -153,14 +153,14 @@ export class ScriptWorkers implements AsyncDisposable {
     { signal, onPlaced }: { readonly signal: AbortSignal; readonly onPlaced: () => void },
   ): Promise<Workspace> {
     for (;;) {
-      seat.helper?.throwIfLost();
-      // The first batches leave a share for a helper that is on its way.
-      if (seat.helper?.isCalled && seat.worksOn === null) onPlaced();
+      seat.assistant?.throwIfLost();
+      // The first batches leave a share for an assistant that is on its way.
+      if (seat.assistant?.isCalled && seat.worksOn === null) onPlaced();
       const script = this.#scriptOf(seat);
       const start = script?.held.get(divided.start.key);
       if (script && start && this.#nextFor(seat) === divided) {
         seat.worksOn = divided;
-        this.haveHelped ||= seat.helper !== null;
+        this.haveHelped ||= seat.assistant !== null;
         const entered = await script.enter(start, divided.scope, signal).catch((error: unknown) => {
           seat.worksOn = null;
           throw error;
@@ -186,13 +186,13 @@ export class ScriptWorkers implements AsyncDisposable {
   }
 
   /**
-   * The steps of a helper may have caused a failure, as by emptying a shared database, so retries wait for those steps.
-   * The wait has a limit, because a helper may itself wait for a lock that the first worker holds.
+   * The steps of an assistant may have caused a failure, as by emptying a shared database, so retries wait for those steps.
+   * The wait has a limit, because an assistant may itself wait for a lock that the first worker holds.
    */
   async #beforeRetry(divided: DividedStart, signal: AbortSignal): Promise<void> {
     const open = this.#open.get(divided) ?? { patienceMs: 0 };
     const deadline = performance.now() + open.patienceMs;
-    while (open.patienceMs > 0 && this.#seats.some(({ helper }) => helper?.isAdvancing)) {
+    while (open.patienceMs > 0 && this.#seats.some(({ assistant }) => assistant?.isAdvancing)) {
       await withTimeout(abortable(this.#changed.next(), signal), open.patienceMs);
       open.patienceMs = Math.min(open.patienceMs, deadline - performance.now());
     }
@@ -202,12 +202,12 @@ export class ScriptWorkers implements AsyncDisposable {
   #nextFor(seat: Seat): DividedStart | undefined {
     if (seat.worksOn !== null) return undefined;
     const workersOf = (divided: DividedStart): number => this.#seats.filter((one) => one.worksOn === divided).length;
-    // A helper that joined a start without a share for it would be missing from those that it reaches later.
-    const needsHelper = (divided: DividedStart): boolean =>
+    // An assistant that joined a start without a share for it would be missing from those that it reaches later.
+    const needsAssistant = (divided: DividedStart): boolean =>
       !divided.needsFirstWorker && workersOf(divided) < this.#demandOf(divided);
     return [...seat.wantedBy]
       .filter(({ start }) => this.#scriptOf(seat)?.held.has(start.key))
-      .filter((divided) => seat.helper === null || needsHelper(divided))
+      .filter((divided) => seat.assistant === null || needsAssistant(divided))
       .toSorted((a, b) => workersOf(a) - workersOf(b))[0];
   }
 
@@ -216,7 +216,7 @@ export class ScriptWorkers implements AsyncDisposable {
     return this.#repeatsTests && scheduler !== null ? Infinity : units;
   }
 
-  #scriptOf({ helper }: Seat): HeldScript | null {
-    return helper === null ? this.first : helper.script;
+  #scriptOf({ assistant }: Seat): HeldScript | null {
+    return assistant === null ? this.first : assistant.script;
   }
 }

@@ -167,7 +167,7 @@ export async function readWhole(test: Test, result: StepResult, observer?: Obser
   } as const;
   const withOutput = (one: CaseResult): CaseResult =>
     isFailed(one) ? { ...one, output: one.output || result.output } : one;
-  const summary: CaseResult[] = result.isFailureExplained ? [] : [{ ...own, status: 'failed', ...failure }];
+  const summary: CaseResult[] = result.omitsSummary ? [] : [{ ...own, status: 'failed', ...failure }];
   const cases = exitCode === 0 ? reported.map(excused) : [...reported.map(withOutput), ...summary];
   return { results: new Map([[test.id, { ms, cases: cases.length > 0 ? cases : [{ ...own, status: 'passed' }] }]]) };
 }

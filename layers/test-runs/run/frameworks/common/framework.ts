@@ -42,8 +42,8 @@ export interface StepResult {
   readonly folder: string;
   /** The real path of the project on the machine where it ran. */
   readonly root: string;
-  /** The step was a script that has failed after its divided tests did, so it needs no failed case of its own. */
-  readonly isFailureExplained?: true;
+  /** The step was a script with divided tests. Its exit code gets no failed case, which would be retried. */
+  readonly omitsSummary?: true;
 }
 
 /** The exit code of a step whose device is gone: EX_TEMPFAIL. It has this meaning only with `Framework.device`. */

@@ -8,7 +8,7 @@ import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type Slot, withMethods, WorkerLost } from '../workers/workspace.ts';
 import { HeldScript } from './held-script.ts';
 
-export interface HelperDependencies {
+export interface AssistantDependencies {
   /** Those of the script as a whole command. */
   readonly steps: Pick<Steps, 'setUp'>;
   readonly step: () => Step;
@@ -22,11 +22,11 @@ export interface HelperDependencies {
  * A worker that runs the script only to reach the starts of the first worker, so that it has the same files, variables
  * and services there. It is stopped at the last of them. Its output and its exit code do not count.
  */
-export class Helper {
+export class Assistant {
   /** Null unless the script is running. */
   script: HeldScript | null = null;
   readonly #slot: Slot<CopyWorkspace>;
-  readonly #dependencies: HelperDependencies;
+  readonly #dependencies: AssistantDependencies;
   readonly #called = Promise.withResolvers<void>();
   #isCalled = false;
   /** Null: it has no worker, and has not asked for one. */
@@ -34,7 +34,7 @@ export class Helper {
   #dismissed = new AbortController();
   #loss: WorkerLost | null = null;
 
-  constructor(slot: Slot<CopyWorkspace>, dependencies: HelperDependencies) {
+  constructor(slot: Slot<CopyWorkspace>, dependencies: AssistantDependencies) {
     this.#slot = slot;
     this.#dependencies = dependencies;
   }
