@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import time
 import uuid
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from http.client import HTTPResponse
 from typing import Any
 
@@ -45,7 +45,7 @@ def key_or_random(key: str | None) -> str:
 
 
 def pages(transport: Transport, path: str, query: Mapping[str, object]) -> Iterator[Any]:
-    cursor = None
+    cursor = query.get("cursor")
     while True:
         page = call(transport, "GET", path, query={**query, "cursor": cursor})
         yield from page["items"]
@@ -78,5 +78,11 @@ def poll(transport: Transport, path: str, is_over: Callable[[Any], bool], timeou
             raise TimeoutError(f"{value['id']} is still {value['state']} after {timeout} s")
 
 
-def label_filter(labels: Mapping[str, str] | None) -> list[str]:
-    return [f"{name}={value}" for name, value in (labels or {}).items()]
+def repeated(*given: str | Iterable[str] | None) -> list[str]:
+    """Joins the values of a parameter that may be repeated."""
+    return [value for part in given if part is not None for value in ([part] if isinstance(part, str) else part)]
+
+
+def label_filter(labels: Mapping[str, str] | None, label: str | Iterable[str] | None = None) -> list[str]:
+    """`label` has the form of the HTTP API, NAME=VALUE."""
+    return repeated(label, [f"{name}={value}" for name, value in (labels or {}).items()])

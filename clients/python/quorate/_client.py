@@ -8,7 +8,7 @@ from collections.abc import Generator, Mapping, Sequence
 from typing import Any
 from urllib.parse import urlsplit
 
-from ._calls import call, label_filter
+from ._calls import call, label_filter, repeated
 from ._files import Files
 from ._jobs import Groups, Jobs
 from ._streams import Event, follow_events
@@ -61,13 +61,18 @@ class Client:
         kinds: Sequence[str] = (),
         states: Sequence[str] = (),
         labels: Mapping[str, str] | None = None,
-        **filters: str,
+        **filters: str | Sequence[str],
     ) -> Generator[Event, None, None]:
         """Yields each change once. The filters are those of `GET /v1/events`, such as `job` and `group`.
 
         `after` is the id of an event or the `index` of a job or group. Without it, events start with the first read.
         """
-        query = {**filters, "kind": kinds, "state": states, "label": label_filter(labels)}
+        query = {
+            **filters,
+            "kind": repeated(kinds, filters.get("kind")),
+            "state": repeated(states, filters.get("state")),
+            "label": label_filter(labels, filters.get("label")),
+        }
         return follow_events(self._transport, query, "" if after is None else str(after))
 
     def call(

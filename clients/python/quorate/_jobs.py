@@ -120,9 +120,9 @@ class Jobs:
         """Returns why the job is in its state."""
         return cast("dict[str, Any]", call(self._transport, "GET", f"/v1/jobs/{segment(id)}/explain"))
 
-    def all(self, *, labels: Mapping[str, str] | None = None, **filters: str) -> Iterator[Job]:
+    def all(self, *, labels: Mapping[str, str] | None = None, **filters: str | Sequence[str]) -> Iterator[Job]:
         """Yields jobs, newest first. The filters are those of `GET /v1/jobs`, such as `state` and `group`."""
-        return pages(self._transport, "/v1/jobs", {**filters, "label": label_filter(labels)})
+        return pages(self._transport, "/v1/jobs", {**filters, "label": label_filter(labels, filters.get("label"))})
 
     def wait(self, id: str, timeout: float | None = None) -> Job:
         """Returns the job when it is final. Raises TimeoutError after `timeout` seconds."""
@@ -221,9 +221,9 @@ class Groups:
     def get(self, id: str) -> Group:
         return cast(Group, call(self._transport, "GET", f"/v1/groups/{segment(id)}"))
 
-    def all(self) -> Iterator[Group]:
-        """Yields groups, newest first."""
-        return pages(self._transport, "/v1/groups", {})
+    def all(self, **filters: str) -> Iterator[Group]:
+        """Yields groups, newest first. The filters are those of `GET /v1/groups`, such as `search`."""
+        return pages(self._transport, "/v1/groups", filters)
 
     def close(self, id: str) -> Group:
         """The group accepts no more jobs."""

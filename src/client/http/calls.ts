@@ -241,9 +241,20 @@ function exactly(name: string, value: string): string {
   return value;
 }
 
-/** As `NAME=VALUE`, the way that queries name labels. */
-export function labelsIn(labels: Readonly<Record<string, string>> = {}): readonly string[] {
-  return Object.entries(labels).map(([name, value]) => `${name}=${value}`);
+/** The two ways to filter by labels. All that are given must match. */
+export interface LabelFilter {
+  readonly labels?: Readonly<Record<string, string>>;
+  /** As in the HTTP API: `NAME=VALUE`. */
+  readonly label?: string | readonly string[] | undefined;
+}
+
+/**
+ * The values of the parameter `label`.
+ * @throws TypeError for a `Map`, which would look like no filter at all
+ */
+export function labelsIn(labels: LabelFilter['labels'] = {}, label: LabelFilter['label'] = []): readonly string[] {
+  if (labels instanceof Map) throw new TypeError('labels must be a plain object, not a Map');
+  return [label ?? [], Object.entries(labels).map(([name, value]) => `${name}=${value}`)].flat();
 }
 
 async function readAnswer<Value>(response: FetchedResponse): Promise<Value> {

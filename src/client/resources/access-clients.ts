@@ -85,7 +85,7 @@ export class SecretsClient {
     query: { readonly project?: string | undefined } = {},
     { consistency, signal }: ReadOptions = {},
   ): Promise<readonly SecretView[]> {
-    return (await this.#calls.call('GET /v1/secrets', { query: { ...query, consistency }, signal })).items;
+    return (await this.#calls.call('GET /v1/secrets', { query: { consistency, ...query }, signal })).items;
   }
 
   /** Replaces one of the same name. */
@@ -114,7 +114,7 @@ export class AuditClient {
 
   /** One page, newest first. */
   list(query: AuditQuery = {}, { consistency, signal }: ReadOptions = {}): Promise<AuditPageView> {
-    return this.#calls.call('GET /v1/audit', { query: { ...query, consistency }, signal });
+    return this.#calls.call('GET /v1/audit', { query: { consistency, ...query }, signal });
   }
 
   /** New entries as they are written, each once. Ends with the signal, or when the loop is left. */

@@ -13,6 +13,7 @@ import {
   type CallOptions,
   type Calls,
   type DownloadOptions,
+  type LabelFilter,
   labelsIn,
   type PageQuery,
   type QueryOf,
@@ -47,9 +48,7 @@ export interface JobSubmitOptions extends SubmitOptions {
 }
 
 /** The filters of a list. A job must match all that are given. */
-export interface JobQuery extends Omit<QueryOf<'GET /v1/jobs'>, 'label' | 'limit' | 'cursor'>, PageQuery {
-  readonly labels?: Readonly<Record<string, string>>;
-}
+export interface JobQuery extends Omit<QueryOf<'GET /v1/jobs'>, 'label' | 'limit' | 'cursor'>, LabelFilter, PageQuery {}
 
 export interface OutputQuery extends PageQuery {
   /** The last attempt when left out. */
@@ -137,8 +136,8 @@ export class JobsClient {
   }
 
   /** One page, newest first. */
-  list({ labels, ...query }: JobQuery = {}, { signal }: CallOptions = {}): Promise<Page<JobView>> {
-    return this.#calls.call('GET /v1/jobs', { query: { ...query, label: labelsIn(labels) }, signal });
+  list({ labels, label, ...query }: JobQuery = {}, { signal }: CallOptions = {}): Promise<Page<JobView>> {
+    return this.#calls.call('GET /v1/jobs', { query: { ...query, label: labelsIn(labels, label) }, signal });
   }
 
   /** Iterates over all pages; `limit` is the size of each. */
@@ -190,12 +189,12 @@ export class JobsClient {
   /** All output files of a job, each folder before its contents. */
   async *allOutputs(
     id: string,
-    { attempt }: Pick<OutputQuery, 'attempt'> = {},
+    { attempt, ...filter }: OutputQuery = {},
     options: CallOptions = {},
   ): AsyncGenerator<OutputItem, void> {
     let cursor: string | null = null;
     do {
-      const query: OutputQuery = { ...(attempt && { attempt }), ...(cursor === null ? {} : { cursor }) };
+      const query: OutputQuery = { ...filter, ...(attempt && { attempt }), ...(cursor === null ? {} : { cursor }) };
       const page: OutputsView = await this.outputs(id, query, options);
       yield* page.items;
       cursor = page.nextCursor;

@@ -107,6 +107,11 @@ export class ClusterClient {
   }
 }
 
+interface RunnerFilter {
+  readonly pool?: string;
+  readonly id?: string;
+}
+
 /** Runners: the machines that run jobs. */
 export class RunnersClient {
   readonly #calls: Calls;
@@ -116,16 +121,13 @@ export class RunnersClient {
   }
 
   /** Lists all runners with their total and free resources. */
-  async list({ consistency, signal }: ReadOptions = {}): Promise<readonly RunnerView[]> {
-    return (await this.#calls.call('GET /v1/runners', { query: { consistency }, signal })).items;
+  async list({ pool, id, consistency, signal }: RunnerFilter & ReadOptions = {}): Promise<readonly RunnerView[]> {
+    return (await this.#calls.call('GET /v1/runners', { query: { pool, id, consistency }, signal })).items;
   }
 
   /** One page, by id. Nodes before version 0.3 have only `list`. */
-  page(
-    query: PageQuery & { readonly pool?: string; readonly id?: string } = {},
-    { consistency, signal }: ReadOptions = {},
-  ): Promise<Page<RunnerView>> {
-    return this.#calls.call('GET /v1/runners', { query: { limit: LIMITS.listMax, ...query, consistency }, signal });
+  page(query: PageQuery & RunnerFilter = {}, { consistency, signal }: ReadOptions = {}): Promise<Page<RunnerView>> {
+    return this.#calls.call('GET /v1/runners', { query: { limit: LIMITS.listMax, consistency, ...query }, signal });
   }
 
   /** Stops assigning new jobs to the runner. */
@@ -152,7 +154,7 @@ export class PoolsClient {
 
   /** One page, by name. */
   list(query: PageQuery = {}, { consistency, signal }: ReadOptions = {}): Promise<Page<PoolView>> {
-    return this.#calls.call('GET /v1/pools', { query: { ...query, consistency }, signal });
+    return this.#calls.call('GET /v1/pools', { query: { consistency, ...query }, signal });
   }
 
   get(name: string, { consistency, signal }: ReadOptions = {}): Promise<PoolView> {
@@ -163,7 +165,7 @@ export class PoolsClient {
   machines(name: string, query: PageQuery = {}, { consistency, signal }: ReadOptions = {}): Promise<Page<MachineView>> {
     return this.#calls.call('GET /v1/pools/:name/machines', {
       params: { name },
-      query: { ...query, consistency },
+      query: { consistency, ...query },
       signal,
     });
   }

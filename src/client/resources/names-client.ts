@@ -1,4 +1,5 @@
 import type { ContentNameView } from '../../api/views/content-name-view.ts';
+import type { Page } from '../../api/views/views.ts';
 import type { BodyOf, CallOptions, Calls, QueryOf, ReadOptions } from '../http/calls.ts';
 
 export type NameQuery = Omit<QueryOf<'GET /v1/names'>, 'cursor' | 'consistency'>;
@@ -18,17 +19,20 @@ export class NamesClient {
 
   /** All names of one space and project, in their order. */
   async *list(query: NameQuery, { consistency, signal }: ReadOptions = {}): AsyncGenerator<ContentNameView, void> {
-    let cursor: string | undefined;
+    let rest: { readonly cursor: string } | null = null;
     do {
-      const page = await this.#calls.call('GET /v1/names', { query: { ...query, cursor, consistency }, signal });
+      const page: Page<ContentNameView> = await this.#calls.call('GET /v1/names', {
+        query: { consistency, ...query, ...rest },
+        signal,
+      });
       yield* page.items;
-      cursor = page.nextCursor ?? undefined;
-    } while (cursor !== undefined);
+      rest = page.nextCursor === null ? null : { cursor: page.nextCursor };
+    } while (rest !== null);
   }
 
   /** Finds the exact name, or else the newest one with the first fallback prefix that matches. ApiError `notFound`. */
   find(search: NameSearch, { consistency, signal }: ReadOptions = {}): Promise<ContentNameView> {
-    return this.#calls.call('GET /v1/names/find', { query: { ...search, consistency }, signal });
+    return this.#calls.call('GET /v1/names/find', { query: { consistency, ...search }, signal });
   }
 
   /** Replaces the name if it exists. ApiError `notFound` while the cluster lacks blobs of it. */

@@ -17,7 +17,7 @@ export class ProjectsClient {
 
   /** One page, by name: projects that have settings or jobs that are not final. */
   list(query: PageQuery = {}, { consistency, signal }: ReadOptions = {}): Promise<Page<ProjectView>> {
-    return this.#calls.call('GET /v1/projects', { query: { ...query, consistency }, signal });
+    return this.#calls.call('GET /v1/projects', { query: { consistency, ...query }, signal });
   }
 
   /** A project for which nothing is set has the default settings. */
@@ -51,7 +51,7 @@ export class QueuesClient {
 
   /** One page, by name: queues that have settings, or queued or running jobs. */
   list(query: PageQuery = {}, { consistency, signal }: ReadOptions = {}): Promise<Page<QueueView>> {
-    return this.#calls.call('GET /v1/queues', { query: { ...query, consistency }, signal });
+    return this.#calls.call('GET /v1/queues', { query: { consistency, ...query }, signal });
   }
 
   /** A queue that was never configured has the default settings. */

@@ -11,9 +11,9 @@ export class StorageClient {
 
   /** What the projects of the token store, by kind, and how full the limits are. `project` includes those below it. */
   get(
-    { project }: { readonly project?: string | undefined } = {},
+    query: { readonly project?: string | undefined } = {},
     { consistency, signal }: ReadOptions = {},
   ): Promise<StorageView> {
-    return this.#calls.call('GET /v1/storage', { query: { project, consistency }, signal });
+    return this.#calls.call('GET /v1/storage', { query: { consistency, ...query }, signal });
   }
 }

@@ -1,24 +1,26 @@
 import type { EventGap, EventKind, EventView, FeedItem } from '../../api/views/event-view.ts';
 import type { JobState } from '../../jobs/job.ts';
-import { labelsIn, toRequest } from '../http/calls.ts';
+import { type LabelFilter, labelsIn, toRequest } from '../http/calls.ts';
 import { OutcomeUnknownError } from '../http/client-error.ts';
 import { sleepBeforeRetry } from '../http/transport.ts';
 import { CONNECTION_TRIES, type EventSource, LostConnection, parseObject, readConnection } from './event-connection.ts';
 import type { StreamEvent } from './event-stream.ts';
 
-export interface EventOptions {
+export interface EventOptions extends LabelFilter {
   /** By default, all kinds that the token may read. */
   readonly kinds?: readonly EventKind[];
   /** Only changes of jobs to one of these states. */
   readonly states?: readonly JobState[];
+  /** The name of `kinds` in the HTTP API. */
+  readonly kind?: EventKind | readonly EventKind[];
+  /** The name of `states` in the HTTP API. */
+  readonly state?: JobState | readonly JobState[];
   readonly job?: string;
   readonly project?: string;
   readonly queue?: string;
   readonly group?: string;
   readonly parent?: string;
   readonly testRun?: string;
-  /** All must match. */
-  readonly labels?: Readonly<Record<string, string>>;
   /** The id of an event, or a log index: starts with what came after it. When left out, it starts now. */
   readonly after?: string;
   readonly signal?: AbortSignal;
@@ -50,8 +52,14 @@ export async function* followEvents(
   }
 }
 
-function eventsPath({ kinds, states, labels, after: _after, signal: _signal, ...single }: EventOptions): string {
-  const query = { ...single, kind: kinds, state: states, label: labelsIn(labels) };
+function eventsPath(options: EventOptions): string {
+  const { kinds, kind, states, state, labels, label, after: _after, signal: _signal, ...single } = options;
+  const query = {
+    ...single,
+    kind: [kinds ?? [], kind ?? []].flat(),
+    state: [states ?? [], state ?? []].flat(),
+    label: labelsIn(labels, label),
+  };
   return toRequest('GET /v1/events', { query }).path;
 }
 
