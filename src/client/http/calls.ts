@@ -4,6 +4,7 @@ import { ApiError, isQuorumLoss, UnreachableError } from './client-error.ts';
 import { failureOf } from './network-failure.ts';
 import { type FetchedResponse, readChunks, readJson, readNothing } from './read-body.ts';
 import type { ApiRequest, Transport } from './transport.ts';
+import { refuseUnknownOptions } from './unknown-options.ts';
 
 export interface CallOptions {
   readonly signal?: AbortSignal;
@@ -111,8 +112,9 @@ export class Calls {
     name: Name,
     id: string,
     isOver: (value: AnswerOf<Name>) => boolean,
-    { timeoutMs, signal }: WaitOptions,
+    { timeoutMs, signal, ...others }: WaitOptions,
   ): Promise<AnswerOf<Name>> {
+    refuseUnknownOptions(others);
     const endsAt = timeoutMs === undefined ? Infinity : performance.now() + timeoutMs;
     const nextPoll = (longestMs: number): ApiRequest => {
       const waitsMs = Math.round(Math.min(longestMs, Math.max(0, endsAt - performance.now())));
@@ -194,7 +196,8 @@ export class Calls {
 
 /** @param name `METHOD PATH` */
 export function toRequest<Name extends keyof Endpoints>(name: Name, ...[request]: RequestOf<Name>): ApiRequest {
-  const { params, query, body, idempotencyKey, waitsMs, repeat, signal } = (request ?? {}) as AnyRequest;
+  const { params, query, body, idempotencyKey, waitsMs, repeat, signal, ...others } = (request ?? {}) as AnyRequest;
+  refuseUnknownOptions(others, query ?? {});
   const [method, path] = name.split(' ') as [ApiRequest['method'], string];
   const isSafe = method === 'GET' || method === 'HEAD' || method === 'PUT' || idempotencyKey !== undefined;
   const text = body === undefined ? undefined : JSON.stringify(body);

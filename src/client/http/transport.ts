@@ -14,6 +14,7 @@ import {
 } from './client-error.ts';
 import { failureOf, type NetworkFailure, TIMED_OUT } from './network-failure.ts';
 import type { FetchedResponse } from './read-body.ts';
+import { refuseUnknownOptions } from './unknown-options.ts';
 
 /** What the client uses of `fetch`. */
 export type Fetch = (url: string, init: FetchInit) => Promise<FetchedResponse>;
@@ -89,17 +90,19 @@ export class Transport {
   #wasServed = false;
   #onQuorumWait: (() => void) | undefined;
 
-  /** @throws TypeError when there is no address or one is not a URL */
+  /** @throws TypeError when there is no address, one is not a URL, or an option is unknown */
   constructor(options: TransportOptions) {
-    if (options.urls.length === 0) throw new TypeError('a client needs the address of a node');
-    this.#urls = options.urls.map(baseUrl);
-    this.#token = options.token ?? null;
-    this.#fetch = options.fetch ?? globalThis.fetch.bind(globalThis);
-    this.#onQuorumWait = options.onQuorumWait;
+    const { urls, token, fetch, onQuorumWait, answerTimeoutMs, busyMs, unreachableMs, ...others } = options;
+    refuseUnknownOptions(others);
+    if (urls.length === 0) throw new TypeError('a client needs the address of a node');
+    this.#urls = urls.map(baseUrl);
+    this.#token = token ?? null;
+    this.#fetch = fetch ?? globalThis.fetch.bind(globalThis);
+    this.#onQuorumWait = onQuorumWait;
     this.#options = {
-      answerTimeoutMs: options.answerTimeoutMs ?? DEFAULTS.answerTimeoutMs,
-      busyMs: options.busyMs ?? DEFAULTS.busyMs,
-      unreachableMs: options.unreachableMs ?? DEFAULTS.unreachableMs,
+      answerTimeoutMs: answerTimeoutMs ?? DEFAULTS.answerTimeoutMs,
+      busyMs: busyMs ?? DEFAULTS.busyMs,
+      unreachableMs: unreachableMs ?? DEFAULTS.unreachableMs,
     };
   }
 

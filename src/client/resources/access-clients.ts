@@ -3,6 +3,7 @@ import type { AuditEntryView, AuditPageView } from '../../api/views/audit-view.t
 import type { SecretView } from '../../api/views/secret-view.ts';
 import type { CreatedJoinToken, CreatedToken, TokenUsesView, TokenView } from '../../api/views/views.ts';
 import { type BodyOf, type CallOptions, type Calls, type QueryOf, type ReadOptions, toRequest } from '../http/calls.ts';
+import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import { parseObject } from '../streams/event-connection.ts';
 import { followStream } from '../streams/follow-events.ts';
 
@@ -15,25 +16,32 @@ export class TokensClient {
   }
 
   /** Lists them without their secrets, which are shown only once. */
-  async list({ signal }: CallOptions = {}): Promise<readonly TokenView[]> {
+  async list({ signal, ...others }: CallOptions = {}): Promise<readonly TokenView[]> {
+    refuseUnknownOptions(others);
     return (await this.#calls.call('GET /v1/tokens', { signal })).items;
   }
 
   /** @param request `ttl` is a duration such as `12h`; by default the token does not expire */
-  create(request: BodyOf<'POST /v1/tokens'>, { signal }: CallOptions = {}): Promise<CreatedToken> {
+  create(request: BodyOf<'POST /v1/tokens'>, { signal, ...others }: CallOptions = {}): Promise<CreatedToken> {
+    refuseUnknownOptions(others, request);
     return this.#calls.call('POST /v1/tokens', { body: request, signal });
   }
 
   /** Whether the token of this client has a scope: in one project, or in the whole cluster when none is given. */
-  async can(scope: Scope, { project, signal }: CallOptions & { readonly project?: string } = {}): Promise<boolean> {
+  async can(
+    scope: Scope,
+    { project, signal, ...others }: CallOptions & { readonly project?: string } = {},
+  ): Promise<boolean> {
+    refuseUnknownOptions(others);
     return (await this.#calls.call('GET /v1/tokens/can-i', { query: { scope, project }, signal })).allowed;
   }
 
   /** Creates a token with which nodes join the cluster. */
   createForJoining(
     request: BodyOf<'POST /v1/tokens/join'> = {},
-    { signal }: CallOptions = {},
+    { signal, ...others }: CallOptions = {},
   ): Promise<CreatedJoinToken> {
+    refuseUnknownOptions(others, request);
     return this.#calls.call('POST /v1/tokens/join', { body: request, signal });
   }
 
@@ -44,24 +52,27 @@ export class TokensClient {
   rotate(
     id: string,
     request: BodyOf<'POST /v1/tokens/:id/rotate'> = {},
-    { signal }: CallOptions = {},
+    { signal, ...others }: CallOptions = {},
   ): Promise<CreatedToken> {
+    refuseUnknownOptions(others, request);
     return this.#calls.call('POST /v1/tokens/:id/rotate', { params: { id }, body: request, signal });
   }
 
   /** What `revoke` with the same options would stop. */
   uses(
     id: string,
-    { created, signal }: CallOptions & { readonly created?: 'keep' | 'revoke' } = {},
+    { created, signal, ...others }: CallOptions & { readonly created?: 'keep' | 'revoke' } = {},
   ): Promise<TokenUsesView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/tokens/:id/uses', { params: { id }, query: { created }, signal });
   }
 
   /** Requests with it are refused from now on. @param options `created`: also tokens that were created with it */
   async revoke(
     id: string,
-    { created, signal }: CallOptions & { readonly created?: 'keep' | 'revoke' } = {},
+    { created, signal, ...others }: CallOptions & { readonly created?: 'keep' | 'revoke' } = {},
   ): Promise<void> {
+    refuseUnknownOptions(others);
     await this.#calls.call('DELETE /v1/tokens/:id', { params: { id }, query: { created }, signal });
   }
 }
@@ -83,17 +94,20 @@ export class SecretsClient {
   /** Lists those of all projects when none is named. */
   async list(
     query: { readonly project?: string | undefined } = {},
-    { consistency, signal }: ReadOptions = {},
+    { consistency, signal, ...others }: ReadOptions = {},
   ): Promise<readonly SecretView[]> {
+    refuseUnknownOptions(others, query);
     return (await this.#calls.call('GET /v1/secrets', { query: { consistency, ...query }, signal })).items;
   }
 
   /** Replaces one of the same name. */
-  set({ name, project }: SecretReference, value: string, { signal }: CallOptions = {}): Promise<SecretView> {
+  set({ name, project }: SecretReference, value: string, { signal, ...others }: CallOptions = {}): Promise<SecretView> {
+    refuseUnknownOptions(others, { name, project });
     return this.#calls.call('POST /v1/secrets', { body: { name, project, value }, repeat: 'always', signal });
   }
 
-  async delete({ name, project }: SecretReference, { signal }: CallOptions = {}): Promise<void> {
+  async delete({ name, project }: SecretReference, { signal, ...others }: CallOptions = {}): Promise<void> {
+    refuseUnknownOptions(others, { name, project });
     await this.#calls.call('DELETE /v1/secrets/:name', { params: { name }, query: { project }, signal });
   }
 }
@@ -113,12 +127,17 @@ export class AuditClient {
   }
 
   /** One page, newest first. */
-  list(query: AuditQuery = {}, { consistency, signal }: ReadOptions = {}): Promise<AuditPageView> {
+  list(query: AuditQuery = {}, { consistency, signal, ...others }: ReadOptions = {}): Promise<AuditPageView> {
+    refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/audit', { query: { consistency, ...query }, signal });
   }
 
   /** New entries as they are written, each once. Ends with the signal, or when the loop is left. */
-  async *follow(filter: AuditFilter = {}, { signal }: CallOptions = {}): AsyncGenerator<AuditEntryView, void> {
+  async *follow(
+    filter: AuditFilter = {},
+    { signal, ...others }: CallOptions = {},
+  ): AsyncGenerator<AuditEntryView, void> {
+    refuseUnknownOptions(others, filter);
     const { transport, reconnectMs } = this.#calls;
     const { path } = toRequest('GET /v1/audit/stream', { query: filter });
     const stream = { path, name: 'the audit log', after: '', signal };

@@ -4,6 +4,7 @@ import { ApiError, isMisrouted, UnreachableError } from '../http/client-error.ts
 import { readJson, readNothing } from '../http/read-body.ts';
 import { type ApiRequest, type RequestBody, sleepBeforeRetry } from '../http/transport.ts';
 import { uploadInParts, type UploadPosition } from '../http/upload-in-parts.ts';
+import { refuseUnknownOptions } from '../http/unknown-options.ts';
 
 const TRANSFER_MS = 60 * 60 * 1000;
 /** With the time for the answer, an upload that hangs is repeated after a minute. */
@@ -27,7 +28,8 @@ export class BlobsClient {
 
   /** @param body a function is called for each try. A `Blob` is sent in parts if its request is cut */
   async put(hash: string, body: Blob | (() => RequestBody), options: PutOptions = {}): Promise<void> {
-    const { transferMs: waitsMs = TRANSFER_MS, signal, onSent } = options;
+    const { transferMs: waitsMs = TRANSFER_MS, signal, onSent, ...others } = options;
+    refuseUnknownOptions(others);
     const { transport } = this.#calls;
     const request = {
       ...toRequest('PUT /v1/blobs/sha256/:hash', { params: { hash }, waitsMs, signal }),
@@ -94,7 +96,8 @@ export class BlobsClient {
    * Puts several blobs with one request. None may be empty or larger than 256 KiB.
    * @returns their names, as `sha256:…`; the caller has to compare them
    */
-  async putAll(blobs: readonly Uint8Array[], { signal }: CallOptions = {}): Promise<readonly string[]> {
+  async putAll(blobs: readonly Uint8Array[], { signal, ...others }: CallOptions = {}): Promise<readonly string[]> {
+    refuseUnknownOptions(others);
     const body = framedAlready(blobs) ?? framed(blobs);
     const request = toRequest('POST /v1/blobs', { repeat: 'always', signal });
     const sent = { ...request, ...WATCHED, body: () => body, headers: BYTES };
@@ -102,7 +105,8 @@ export class BlobsClient {
   }
 
   /** The size of a blob. ApiError `notFound` when no node has it. */
-  async stat(hash: string, { signal }: CallOptions = {}): Promise<{ readonly size: number }> {
+  async stat(hash: string, { signal, ...others }: CallOptions = {}): Promise<{ readonly size: number }> {
+    refuseUnknownOptions(others);
     try {
       const request = toRequest('HEAD /v1/blobs/sha256/:hash', { params: { hash }, signal });
       return await this.#calls.transport.send(request, ({ headers }) => ({
@@ -121,12 +125,17 @@ export class BlobsClient {
   }
 
   /** Those of the names, as `sha256:…`, that no node has. */
-  async missing(names: readonly string[], { signal }: CallOptions = {}): Promise<readonly string[]> {
+  async missing(names: readonly string[], { signal, ...others }: CallOptions = {}): Promise<readonly string[]> {
+    refuseUnknownOptions(others);
     return (await this.#calls.call('POST /v1/blobs/missing', { body: { names }, repeat: 'always', signal })).missing;
   }
 
   /** The bytes as they arrive. The caller has to check their hash. UnreachableError when the connection breaks. */
-  get(hash: string, { signal, offset = 0 }: DownloadOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
+  get(
+    hash: string,
+    { signal, offset = 0, ...others }: DownloadOptions = {},
+  ): Promise<AsyncGenerator<Uint8Array, void>> {
+    refuseUnknownOptions(others);
     return this.#calls.bytesFrom(offset, 'GET /v1/blobs/sha256/:hash', { params: { hash }, signal });
   }
 }

@@ -2,6 +2,7 @@ import type { JobSpec } from '../../api/fields/job-spec.ts';
 import type { GroupView, Page } from '../../api/views/views.ts';
 import type { BodyOf, CallOptions, Calls, QueryOf, WaitOptions } from '../http/calls.ts';
 import { randomKey } from '../http/portable.ts';
+import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import type { EventsClient } from './events-client.ts';
 import type { JobsClient, SubmitOptions } from './jobs-client.ts';
 import { mapJobs, type MapOptions } from './map-jobs.ts';
@@ -25,7 +26,8 @@ export class GroupsClient {
   }
 
   /** Resolves once a majority of the cluster has the group. The `group` of a job's spec puts the job into it. */
-  create(request: GroupRequest = {}, { idempotencyKey, signal }: SubmitOptions = {}): Promise<GroupView> {
+  create(request: GroupRequest = {}, { idempotencyKey, signal, ...others }: SubmitOptions = {}): Promise<GroupView> {
+    refuseUnknownOptions(others, request);
     return this.#calls.call('POST /v1/groups', {
       body: request,
       idempotencyKey: idempotencyKey ?? randomKey(),
@@ -34,22 +36,26 @@ export class GroupsClient {
   }
 
   /** Returns the group with the number of its jobs in each state. */
-  get(id: string, { signal }: CallOptions = {}): Promise<GroupView> {
+  get(id: string, { signal, ...others }: CallOptions = {}): Promise<GroupView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/groups/:id', { params: { id }, signal });
   }
 
   /** One page, newest first. */
-  list(query: QueryOf<'GET /v1/groups'> = {}, { signal }: CallOptions = {}): Promise<Page<GroupView>> {
+  list(query: QueryOf<'GET /v1/groups'> = {}, { signal, ...others }: CallOptions = {}): Promise<Page<GroupView>> {
+    refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/groups', { query, signal });
   }
 
   /** Closes the group, so that it accepts no more jobs. */
-  close(id: string, { signal }: CallOptions = {}): Promise<GroupView> {
+  close(id: string, { signal, ...others }: CallOptions = {}): Promise<GroupView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/groups/:id/close', { params: { id }, repeat: 'always', signal });
   }
 
   /** Closes the group and cancels its jobs. */
-  cancel(id: string, { signal }: CallOptions = {}): Promise<GroupView> {
+  cancel(id: string, { signal, ...others }: CallOptions = {}): Promise<GroupView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/groups/:id/cancel', { params: { id }, repeat: 'always', signal });
   }
 

@@ -22,6 +22,7 @@ import {
 } from '../http/calls.ts';
 import { randomKey } from '../http/portable.ts';
 import { readJson } from '../http/read-body.ts';
+import { refuseUnknownOptions, withoutSharedOptions } from '../http/unknown-options.ts';
 import { execInJob, type ExecOptions, type ExecSession } from '../streams/exec-in-job.ts';
 import { followLogs, type LogChunk, type LogOptions } from '../streams/follow-logs.ts';
 import { type BatchOptions, submitLines } from './submit-batch.ts';
@@ -85,7 +86,8 @@ export class JobsClient {
   }
 
   /** Resolves once a majority of the cluster has the job. ApiError `invalidRequest` names the `field` at fault. */
-  submit(spec: JobSpec, { idempotencyKey, keyScope, signal }: JobSubmitOptions = {}): Promise<JobView> {
+  submit(spec: JobSpec, { idempotencyKey, keyScope, signal, ...others }: JobSubmitOptions = {}): Promise<JobView> {
+    refuseUnknownOptions(others, spec);
     // A generated key would be of no use to the other clients of a group.
     const key =
       keyScope === 'group'
@@ -131,13 +133,16 @@ export class JobsClient {
   }
 
   /** ApiError `notFound` when there is no such job. Final jobs are kept for their `retention`. */
-  get(id: string, { signal }: CallOptions = {}): Promise<JobView> {
+  get(id: string, { signal, ...others }: CallOptions = {}): Promise<JobView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/jobs/:id', { params: { id }, signal });
   }
 
   /** One page, newest first. */
-  list({ labels, label, ...query }: JobQuery = {}, { signal }: CallOptions = {}): Promise<Page<JobView>> {
-    return this.#calls.call('GET /v1/jobs', { query: { ...query, label: labelsIn(labels, label) }, signal });
+  list(query: JobQuery = {}, { signal, ...others }: CallOptions = {}): Promise<Page<JobView>> {
+    refuseUnknownOptions(others, query);
+    const { labels, label, ...filter } = query;
+    return this.#calls.call('GET /v1/jobs', { query: { ...filter, label: labelsIn(labels, label) }, signal });
   }
 
   /** Iterates over all pages; `limit` is the size of each. */
@@ -161,28 +166,33 @@ export class JobsClient {
    */
   cancel(
     id: string,
-    { mode = 'any', signal }: CallOptions & { readonly mode?: 'any' | 'queued' } = {},
+    { mode = 'any', signal, ...others }: CallOptions & { readonly mode?: 'any' | 'queued' } = {},
   ): Promise<JobView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/jobs/:id/cancel', { params: { id }, query: { mode }, repeat: 'always', signal });
   }
 
   /** Gives a job that ended without success another attempt. */
-  retry(id: string, { signal }: CallOptions = {}): Promise<JobView> {
+  retry(id: string, { signal, ...others }: CallOptions = {}): Promise<JobView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/jobs/:id/retry', { params: { id }, signal });
   }
 
   /** Deletes a final job, so that its outputs and logs no longer count for its project. */
-  async delete(id: string, { signal }: CallOptions = {}): Promise<void> {
+  async delete(id: string, { signal, ...others }: CallOptions = {}): Promise<void> {
+    refuseUnknownOptions(others);
     await this.#calls.call('DELETE /v1/jobs/:id', { params: { id }, signal });
   }
 
   /** Explains why a job is in its current state. */
-  explain(id: string, { signal }: CallOptions = {}): Promise<ExplanationView> {
+  explain(id: string, { signal, ...others }: CallOptions = {}): Promise<ExplanationView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/jobs/:id/explain', { params: { id }, signal });
   }
 
   /** One page of the output files of a job. */
-  outputs(id: string, query: OutputQuery = {}, { signal }: CallOptions = {}): Promise<OutputsView> {
+  outputs(id: string, query: OutputQuery = {}, { signal, ...others }: CallOptions = {}): Promise<OutputsView> {
+    refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/jobs/:id/outputs', { params: { id }, query, signal });
   }
 
@@ -194,7 +204,11 @@ export class JobsClient {
   ): AsyncGenerator<OutputItem, void> {
     let cursor: string | null = null;
     do {
-      const query: OutputQuery = { ...filter, ...(attempt && { attempt }), ...(cursor === null ? {} : { cursor }) };
+      const query: OutputQuery = {
+        ...withoutSharedOptions(filter),
+        ...(attempt && { attempt }),
+        ...(cursor === null ? {} : { cursor }),
+      };
       const page: OutputsView = await this.outputs(id, query, options);
       yield* page.items;
       cursor = page.nextCursor;
@@ -205,9 +219,11 @@ export class JobsClient {
   output(
     id: string,
     path: string,
-    { attempt }: Pick<OutputQuery, 'attempt'> = {},
-    { signal, offset = 0 }: DownloadOptions = {},
+    { attempt, path: _path, limit: _limit, cursor: _cursor, ...otherFields }: OutputQuery = {},
+    { signal, offset = 0, ...others }: DownloadOptions = {},
   ): Promise<AsyncGenerator<Uint8Array, void>> {
+    refuseUnknownOptions(otherFields);
+    refuseUnknownOptions(others, { attempt });
     return this.#calls.bytesFrom(offset, 'GET /v1/jobs/:id/outputs/*', {
       params: { id, '*': path },
       query: { attempt },
@@ -220,11 +236,15 @@ export class JobsClient {
    * WebSocket: a browser, or Node 22.
    */
   exec(id: string, options: ExecOptions): Promise<ExecSession> {
+    const { command: _command, terminal: _terminal, role: _role, ...others } = options;
+    refuseUnknownOptions(others);
     return execInJob(this.#calls.transport, id, options);
   }
 
   /** The output: each byte once, in order within its stream, over as many connections as needed. */
   logs(id: string, options: LogOptions = {}): AsyncGenerator<LogChunk, void> {
+    const { stream: _stream, tail: _tail, fromAttempt: _fromAttempt, onFinal: _onFinal, ...others } = options;
+    refuseUnknownOptions(others);
     const { transport, reconnectMs } = this.#calls;
     const request = toRequest('GET /v1/jobs/:id', { params: { id }, signal: options.signal });
     const job = () => {
@@ -238,8 +258,9 @@ export class JobsClient {
   logLines(
     id: string,
     query: QueryOf<'GET /v1/jobs/:id/logs/lines'> = {},
-    { signal }: CallOptions = {},
+    { signal, ...others }: CallOptions = {},
   ): Promise<LogLinesView> {
+    refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/jobs/:id/logs/lines', { params: { id }, query, signal });
   }
 
@@ -247,8 +268,9 @@ export class JobsClient {
   logOutline(
     id: string,
     query: QueryOf<'GET /v1/jobs/:id/logs/outline'> = {},
-    { signal }: CallOptions = {},
+    { signal, ...others }: CallOptions = {},
   ): Promise<LogOutlineView> {
+    refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/jobs/:id/logs/outline', { params: { id }, query, signal });
   }
 
@@ -256,8 +278,9 @@ export class JobsClient {
   async searchLog(
     id: string,
     query: QueryOf<'GET /v1/jobs/:id/logs/search'>,
-    { signal }: CallOptions = {},
+    { signal, ...others }: CallOptions = {},
   ): Promise<LogMatchesView> {
+    refuseUnknownOptions(others, query);
     const search = (part: typeof query): Promise<LogMatchesView> =>
       this.#calls.call('GET /v1/jobs/:id/logs/search', { params: { id }, query: part, signal });
     const limit = Number(query.limit ?? LOG_MATCHES);

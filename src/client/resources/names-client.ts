@@ -1,6 +1,7 @@
 import type { ContentNameView } from '../../api/views/content-name-view.ts';
 import type { Page } from '../../api/views/views.ts';
 import type { BodyOf, CallOptions, Calls, QueryOf, ReadOptions } from '../http/calls.ts';
+import { refuseUnknownOptions } from '../http/unknown-options.ts';
 
 export type NameQuery = Omit<QueryOf<'GET /v1/names'>, 'cursor' | 'consistency'>;
 export type NameSearch = Omit<QueryOf<'GET /v1/names/find'>, 'consistency'>;
@@ -18,7 +19,11 @@ export class NamesClient {
   }
 
   /** All names of one space and project, in their order. */
-  async *list(query: NameQuery, { consistency, signal }: ReadOptions = {}): AsyncGenerator<ContentNameView, void> {
+  async *list(
+    query: NameQuery,
+    { consistency, signal, ...others }: ReadOptions = {},
+  ): AsyncGenerator<ContentNameView, void> {
+    refuseUnknownOptions(others, query);
     let rest: { readonly cursor: string } | null = null;
     do {
       const page: Page<ContentNameView> = await this.#calls.call('GET /v1/names', {
@@ -31,16 +36,19 @@ export class NamesClient {
   }
 
   /** Finds the exact name, or else the newest one with the first fallback prefix that matches. ApiError `notFound`. */
-  find(search: NameSearch, { consistency, signal }: ReadOptions = {}): Promise<ContentNameView> {
+  find(search: NameSearch, { consistency, signal, ...others }: ReadOptions = {}): Promise<ContentNameView> {
+    refuseUnknownOptions(others, search);
     return this.#calls.call('GET /v1/names/find', { query: { consistency, ...search }, signal });
   }
 
   /** Replaces the name if it exists. ApiError `notFound` while the cluster lacks blobs of it. */
-  set(request: NameRequest, { signal }: CallOptions = {}): Promise<ContentNameView> {
+  set(request: NameRequest, { signal, ...others }: CallOptions = {}): Promise<ContentNameView> {
+    refuseUnknownOptions(others, request);
     return this.#calls.call('POST /v1/names', { body: request, repeat: 'always', waitsMs: CHECK_MS, signal });
   }
 
-  async delete(name: QueryOf<'DELETE /v1/names'>, { signal }: CallOptions = {}): Promise<void> {
+  async delete(name: QueryOf<'DELETE /v1/names'>, { signal, ...others }: CallOptions = {}): Promise<void> {
+    refuseUnknownOptions(others, name);
     await this.#calls.call('DELETE /v1/names', { query: name, signal });
   }
 }

@@ -8,6 +8,7 @@ import type {
 import type { Page } from '../../api/views/views.ts';
 import type { BodyOf, CallOptions, Calls, InProject, PageQuery, QueryOf } from '../http/calls.ts';
 import { randomKey } from '../http/portable.ts';
+import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import type { SubmitOptions } from './jobs-client.ts';
 
 export type PipelineRequest = BodyOf<'POST /v1/pipelines'>;
@@ -28,28 +29,33 @@ export class PipelinesClient {
   /** Starts a pipeline whose plan and sources were uploaded. Resolves once a majority of the cluster has it. */
   create(
     request: PipelineRequest,
-    { idempotencyKey = randomKey(), signal }: SubmitOptions = {},
+    { idempotencyKey = randomKey(), signal, ...others }: SubmitOptions = {},
   ): Promise<PipelineView> {
+    refuseUnknownOptions(others, request);
     return this.#calls.call('POST /v1/pipelines', { body: request, idempotencyKey, signal });
   }
 
   /** One page, newest first. */
-  list(query: PipelineQuery = {}, { signal }: CallOptions = {}): Promise<Page<PipelineView>> {
+  list(query: PipelineQuery = {}, { signal, ...others }: CallOptions = {}): Promise<Page<PipelineView>> {
+    refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/pipelines', { query, signal });
   }
 
   /** @throws ApiError with the status 404, also for a pipeline of version 0.2 that was not resumed yet */
-  get(id: string, { signal }: CallOptions = {}): Promise<PipelineView> {
+  get(id: string, { signal, ...others }: CallOptions = {}): Promise<PipelineView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/pipelines/:id', { params: { id }, signal });
   }
 
   /** All stages and one page of the jobs, also of those that have not started. */
-  jobs(id: string, query: PageQuery = {}, { signal }: CallOptions = {}): Promise<PipelineJobsView> {
+  jobs(id: string, query: PageQuery = {}, { signal, ...others }: CallOptions = {}): Promise<PipelineJobsView> {
+    refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/pipelines/:id/jobs', { params: { id }, query, signal });
   }
 
   /** The script and variables of a job as its author wrote them. @param job its id in the cluster */
-  jobDefinition(id: string, job: string, { signal }: CallOptions = {}): Promise<JobDefinitionView> {
+  jobDefinition(id: string, job: string, { signal, ...others }: CallOptions = {}): Promise<JobDefinitionView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/pipelines/:id/jobs/:job', { params: { id, job }, signal });
   }
 
@@ -57,8 +63,9 @@ export class PipelinesClient {
   play(
     id: string,
     body: BodyOf<'POST /v1/pipelines/:id/play'>,
-    { signal }: CallOptions = {},
+    { signal, ...others }: CallOptions = {},
   ): Promise<StartedJobsView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/pipelines/:id/play', { params: { id }, body, signal });
   }
 
@@ -66,8 +73,9 @@ export class PipelinesClient {
   retry(
     id: string,
     body: BodyOf<'POST /v1/pipelines/:id/retry'> = {},
-    { signal }: CallOptions = {},
+    { signal, ...others }: CallOptions = {},
   ): Promise<StartedJobsView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/pipelines/:id/retry', { params: { id }, body, signal });
   }
 
@@ -75,27 +83,32 @@ export class PipelinesClient {
   resume(
     id: string,
     body: BodyOf<'POST /v1/pipelines/:id/resume'> = {},
-    { signal }: CallOptions = {},
+    { signal, ...others }: CallOptions = {},
   ): Promise<PipelineView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/pipelines/:id/resume', { params: { id }, body, repeat: 'always', signal });
   }
 
   /** Its status is `canceled` at once; `groups.wait(id)` resolves when its jobs have stopped. */
-  cancel(id: string, { signal }: CallOptions = {}): Promise<PipelineView> {
+  cancel(id: string, { signal, ...others }: CallOptions = {}): Promise<PipelineView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/pipelines/:id/cancel', { params: { id }, repeat: 'always', signal });
   }
 
   /** What all pipelines of a project get. A project without settings has empty ones. */
-  settings({ project, signal }: CallOptions & InProject = {}): Promise<PipelineSettingsView> {
+  settings({ project, signal, ...others }: CallOptions & InProject = {}): Promise<PipelineSettingsView> {
+    refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/pipeline-settings', { query: { project }, signal });
   }
 
   /** What is left out stays. */
-  changeSettings(body: PipelineSettingsChange, { signal }: CallOptions = {}): Promise<PipelineSettingsView> {
+  changeSettings(body: PipelineSettingsChange, { signal, ...others }: CallOptions = {}): Promise<PipelineSettingsView> {
+    refuseUnknownOptions(others, body);
     return this.#calls.call('PATCH /v1/pipeline-settings', { body, signal });
   }
 
-  deleteSettings({ project, signal }: CallOptions & InProject = {}): Promise<void> {
+  deleteSettings({ project, signal, ...others }: CallOptions & InProject = {}): Promise<void> {
+    refuseUnknownOptions(others);
     return this.#calls.call('DELETE /v1/pipeline-settings', { query: { project }, repeat: 'always', signal });
   }
 }

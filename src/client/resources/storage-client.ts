@@ -1,5 +1,6 @@
 import type { StorageView } from '../../api/views/storage-view.ts';
 import type { Calls, ReadOptions } from '../http/calls.ts';
+import { refuseUnknownOptions, withoutSharedOptions } from '../http/unknown-options.ts';
 
 /** The space for blobs, and the limits that fill up as the cluster ages. */
 export class StorageClient {
@@ -12,8 +13,9 @@ export class StorageClient {
   /** What the projects of the token store, by kind, and how full the limits are. `project` includes those below it. */
   get(
     query: { readonly project?: string | undefined } = {},
-    { consistency, signal }: ReadOptions = {},
+    { consistency, signal, ...others }: ReadOptions = {},
   ): Promise<StorageView> {
-    return this.#calls.call('GET /v1/storage', { query: { consistency, ...query }, signal });
+    refuseUnknownOptions(others, query);
+    return this.#calls.call('GET /v1/storage', { query: { consistency, ...withoutSharedOptions(query) }, signal });
   }
 }

@@ -8,6 +8,7 @@ import { failureOf } from '../http/network-failure.ts';
 import { randomKey } from '../http/portable.ts';
 import { readChunks } from '../http/read-body.ts';
 import { sleepBeforeRetry, type Transport } from '../http/transport.ts';
+import { refuseUnknownOptions } from '../http/unknown-options.ts';
 
 export interface BatchOptions {
   /**
@@ -38,8 +39,9 @@ const ANSWER_LINE_CHARACTERS = 64 * 1024;
 export async function* submitLines(
   transport: Transport,
   lines: AsyncIterable<string>,
-  { idempotencyKey: key = randomKey(), from: first = 1, signal }: BatchOptions = {},
+  { idempotencyKey: key = randomKey(), from: first = 1, signal, ...others }: BatchOptions = {},
 ): AsyncGenerator<BatchLine, void> {
+  refuseUnknownOptions(others);
   const queue = new LineQueue(lines);
   const names = new BatchNames();
   try {
