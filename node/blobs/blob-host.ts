@@ -64,6 +64,7 @@ import { Replication } from './replication.ts';
 import { ResultBlobs } from './results/result-blobs.ts';
 import { ResultTable } from './results/result-table.ts';
 import { Results } from './results/results.ts';
+import { ArchiveTrees } from './trees/archive-trees.ts';
 import { FolderCache } from './trees/folder-cache.ts';
 import { DiskJobTrees } from './trees/job-trees.ts';
 import { readDirectory, readListed } from './trees/read-directory.ts';
@@ -108,6 +109,10 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   readonly #logger: Logger;
   readonly #startNetwork: StartNetwork;
   readonly #proven = new ProvenReads(this.#treeBlobs());
+  readonly #archives = new ArchiveTrees({
+    putMany: (blobs, project) => this.putMany(blobs, { keepUntil: NO_RETENTION, project }),
+    putLarge: (content, project) => this.uploads.put(content, project),
+  });
   /** Set by `open`. */
   #trees!: JobTrees;
   #network: Promise<BlobNetwork> | null = null;
@@ -202,6 +207,10 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
 
   async putAll(source: AsyncIterable<Uint8Array>, project: string): Promise<readonly string[]> {
     return await putAll(source, (blobs) => this.putMany(blobs, { keepUntil: NO_RETENTION, project }));
+  }
+
+  async putArchive(source: AsyncIterable<Uint8Array>, project: string): Promise<string> {
+    return await this.#archives.put(source, project);
   }
 
   async putUnnamed(source: AsyncIterable<Uint8Array>, { size, project }: UnnamedPut): Promise<Digest> {

@@ -12,6 +12,7 @@ const COUNTED = {
   eventFollowers: 'requests that follow events',
   auditFollowers: 'requests that follow the audit log',
   blobUploads: 'unfinished uploads',
+  archiveEntries: 'entries of archives in progress',
   mirrorFetches: 'fetches from other registries in progress',
   execProcesses: 'commands running in its jobs',
 } as const satisfies Partial<Record<LimitName, string>>;

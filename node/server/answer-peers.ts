@@ -1,5 +1,5 @@
 import { unreachable } from '../../src/base/errors.ts';
-import type { JobId, NodeId } from '../../src/base/ids.ts';
+import type { GroupId, JobId, NodeId } from '../../src/base/ids.ts';
 import type { LogReader } from '../runner/index.ts';
 import { hasRootJobs } from '../worker/index.ts';
 import { answerNonMember } from './cluster/joining.ts';
@@ -50,6 +50,8 @@ async function handleDispatch(
     }
     case 'renewLeases':
       return leader.leases.renewAll(from, request.renewals);
+    case 'renewGroupLease':
+      return leader.groupLeases.renew(request.group as GroupId);
     case 'locateSession':
       return leader.leases.memberOf(request.worker);
     case 'reportMembers':

@@ -227,7 +227,7 @@ function createCore(member: Foundation, parts: Parts, runner: OwnRunner): Core {
     state: new StateService(member, parts.capacity, room),
     submitter: new Submitter(member, { jobs, room, loadOf, tracer }),
     jobs: new JobService(member, { jobs, watch, inquiry: { attemptWait } }),
-    groups: new GroupService(member, watch),
+    groups: new GroupService(member, { watch, leases: parts.leader.groupLeases }),
     schedules: new ScheduleService(member, new CronLines(), room),
     pools: parts.pools.checks,
     load: parts.load,

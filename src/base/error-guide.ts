@@ -110,6 +110,10 @@ export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, 
     remedy: 'list the groups: quorate group list; finished groups are removed after a week',
   },
   groupClosed: { meaning: 'The group accepts no more jobs.', remedy: 'create another group: quorate group create' },
+  leaseExpired: {
+    meaning: 'The lease of the group was not renewed in time, so its jobs were cancelled.',
+    remedy: 'create another group, and renew its lease more often or choose a longer one',
+  },
   wrongProject: {
     meaning: 'The job and its group belong to different projects.',
     remedy: 'use the project of the group: --project NAME',

@@ -39,6 +39,7 @@ export type RejectionCode =
   | 'unknownParent'
   | 'unknownGroup'
   | 'groupClosed'
+  | 'leaseExpired'
   | 'wrongProject'
   | 'childLimit'
   | 'unknownSchedule'

@@ -36,6 +36,8 @@ export const FEATURES = {
   localLogRetention: 4,
   /** Members and workers resume a command in a running job instead of starting it again. */
   resumableExec: 4,
+  /** A group can have a lease, whose expiry cancels it. */
+  groupLeases: 5,
 
   // Fields of the job spec, by their path. Older members and runner processes would ignore them.
 

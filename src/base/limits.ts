@@ -58,6 +58,12 @@ export const LIMITS = {
   treePathBytes: 4096,
   /** The target of a symbolic link; file systems have the same limit. */
   treeTargetBytes: 4095,
+  /** A tar archive that is uploaded as a tree, uncompressed. */
+  archiveBytes: 16 * 1024 * 1024 * 1024,
+  /** One extended header in such an archive. */
+  archiveHeaderBytes: 1024 * 1024,
+  /** Entries of all archives that one node is receiving. An entry with a long path counts several times. */
+  archiveEntries: 1_000_000,
   /** Elements of `command`, the program included. */
   commandArguments: 4096,
   /** Environment variables of a job (`env`). */
@@ -124,6 +130,12 @@ export const LIMITS = {
   finalJobs: 5_000_000,
   /** The largest `maxRunning` of a group. */
   groupRunningMax: 1_000_000,
+  /** The shortest `lease` of a group. */
+  groupLeaseMinMs: 5000,
+  /** The longest `lease` of a group. */
+  groupLeaseMaxMs: 24 * 60 * 60 * 1000,
+  /** What a new leader adds to the lease of each group, so that its owner can reconnect. */
+  groupLeaseGraceMs: 15_000,
   /** Schedules of the cluster. */
   schedules: 10_000,
   /** A cron expression. */

@@ -2,6 +2,8 @@ import type { Rights } from '../access/grants.ts';
 import type { Timestamp, Moment } from '../base/time.ts';
 import type { GroupId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
+import { type Refusal, refuse } from '../base/refusal.ts';
+import { formatDuration } from '../base/units.ts';
 import { type Job, JOB_STATES, type JobState } from './job.ts';
 import type { isolationOf } from './isolation.ts';
 import type { JobSpec } from './spec.ts';
@@ -37,6 +39,13 @@ export interface GroupCancellation {
   readonly through?: number;
 }
 
+/** The time of the last renewal is not in the state: only the leader knows it. */
+export interface GroupLease {
+  readonly durationMs: number;
+  /** `released`: the group finished or was cancelled in time. Jobs that are retried after that need no owner. */
+  readonly state: 'held' | 'released' | 'expired';
+}
+
 interface GroupBase extends GroupSpec {
   readonly id: GroupId;
   readonly createdBy: string;
@@ -48,6 +57,8 @@ interface GroupBase extends GroupSpec {
   readonly counts: GroupCounts;
   /** The request that cancelled all its jobs; null: there was none. */
   readonly cancelled: GroupCancellation | null;
+  /** Absent: its jobs run without an owner. */
+  readonly lease?: GroupLease;
   /** The log index of the entry that last changed it. */
   readonly index: number;
 }
@@ -106,7 +117,24 @@ export function expiryOf(group: Group): Timestamp | null {
  */
 export function cancelGroup(group: Group, by: string, through: number, now: Moment): Group {
   const { at, by: first } = group.cancelled ?? { at: now.at, by };
-  return closeGroup({ ...group, cancelled: { at, by: first, through }, index: now.index }, now);
+  return closeGroup({ ...endLease(group, 'released'), cancelled: { at, by: first, through }, index: now.index }, now);
+}
+
+/** The duration of the group's lease; null unless the group has one that must be renewed. */
+export function heldLeaseMs({ lease }: Group): number | null {
+  return lease?.state === 'held' ? lease.durationMs : null;
+}
+
+/** A lease ends only once. */
+export function endLease(group: Group, state: 'released' | 'expired'): Group {
+  return group.lease?.state === 'held' ? { ...group, lease: { ...group.lease, state } } : group;
+}
+
+/** Null unless the lease of the group has expired. */
+export function refuseIfExpired({ id, lease }: Group): Refusal | null {
+  if (lease?.state !== 'expired') return null;
+  const reason = `its lease was not renewed for ${formatDuration(lease.durationMs)}`;
+  return refuse('leaseExpired', `the group ${id} was cancelled, because ${reason}`);
 }
 
 /** The cancellation that keeps a job of the group from being queued; null: it may be queued. */
@@ -138,7 +166,8 @@ export function failsWith({ onFailure, cancelled }: Group, outcome: JobState): b
 /** Finishes a closed group whose jobs are all final, and reopens a finished one when one of its jobs is retried. */
 function settle(group: Group, now: Moment): Group {
   const isFinished = group.state !== 'open' && unfinishedOf(group) === 0;
-  if (isFinished) return group.state === 'finished' ? group : { ...group, state: 'finished', finishedAt: now.at };
+  if (isFinished && group.state === 'finished') return group;
+  if (isFinished) return { ...endLease(group, 'released'), state: 'finished', finishedAt: now.at };
   if (group.state !== 'finished') return group;
   const { finishedAt: _, ...rest } = group;
   return { ...rest, state: 'closed' };

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
-import { crc32 } from 'node:zlib';
+import { crc32, gzipSync } from 'node:zlib';
+import { packTar } from 'modern-tar';
 import { z } from 'zod';
 import { decodeManifest, encodeManifest } from '../../node/backups/format/manifest.ts';
 import { decodeIndex, encodeIndex } from '../../node/backups/format/pack-index.ts';
@@ -10,6 +11,7 @@ import { jsonWithChecksum, parseWithChecksum } from '../../node/platform/fs/json
 import { decodeError, encodeError } from '../../node/platform/libp2p/error-codec.ts';
 import { BadFrame, FrameDecoder, prefixLength } from '../../node/platform/libp2p/framing.ts';
 import { decodeRpcFrame, encodeRpcFrame } from '../../node/platform/libp2p/rpc-channel.ts';
+import { singleChunk } from '../../node/platform/streams/single-chunk.ts';
 import { createFrameDecoder, encodeFrame } from '../../node/runner/protocol/frames.ts';
 import { parsePlaces } from '../../node/worker/protocol/places.ts';
 import { decodeGrowth } from '../../node/server/logs/log-mirror.ts';
@@ -47,6 +49,7 @@ import {
   encodeRecord,
 } from '../../src/state/codec.ts';
 import { heldBlobs } from '../node/blobs/support.ts';
+import { FakeBlobs } from '../node/server/http/fake-blobs.ts';
 import { configuration, data, meta } from '../node/server/storage/log-builders.ts';
 import { jobId, job } from '../node/server/storage/state-builders.ts';
 import { describeParsers, inPieces } from './describe-parsers.ts';
@@ -100,6 +103,11 @@ const crcOverRest = (bytes: Buffer): Uint8Array => {
 };
 
 const dump = await bytesOf(encodeDump(9, rows()));
+const TAR = await packTar([
+  { header: { name: `folder/${'long'.repeat(30)}`, size: 4 }, body: 'text' },
+  { header: { name: 'link', type: 'symlink', linkname: 'folder', size: 0 } },
+]);
+
 describeParsers([
   {
     name: "a frame of a worker's session",
@@ -341,6 +349,11 @@ describeParsers([
       }),
     ],
     parse: (bytes) => decodeDirectory(bytes, 'sha256'),
+  },
+  {
+    name: 'a tar archive',
+    samples: [TAR, gzipSync(TAR)],
+    parse: (bytes) => new FakeBlobs().putArchive(singleChunk(bytes), 'project'),
   },
   {
     name: 'a segment of a test history',

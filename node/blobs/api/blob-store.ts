@@ -69,6 +69,13 @@ export interface BlobStore {
    */
   putAll(source: AsyncIterable<Uint8Array>, project: string): Promise<readonly string[]>;
   /**
+   * Accepts a tar archive, which may be compressed with gzip, as a tree, once all its blobs are durable.
+   * @param project that they are charged to
+   * @returns the name of the root folder, as `sha256:…`
+   * @throws as `put`; Rejection `invalidTree`, `tooManyRequests`. Some of the files may be stored then
+   */
+  putArchive(source: AsyncIterable<Uint8Array>, project: string): Promise<string>;
+  /**
    * Like `put`, for bytes whose hash the caller does not know. They become a part of the project's build cache, and are
    * acknowledged once they are `written`.
    * @throws as `put`; Rejection `tooManyRequests`

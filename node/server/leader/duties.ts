@@ -11,6 +11,7 @@ import type { MemberReport } from '../p2p/dispatch-messages.ts';
 import type { ClockComparison } from './clock-comparison.ts';
 import { CronLines } from './cron-line.ts';
 import { createDeadlineTimer, type DueTimer } from './due-timer.ts';
+import { GroupLeases } from './group-leases.ts';
 import { Leases } from './leases.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
 import { LogTime } from './log-time.ts';
@@ -45,6 +46,7 @@ interface Task {
  */
 export class LeaderDuties implements Duty {
   readonly leases: Leases;
+  readonly groupLeases: GroupLeases;
   readonly upgrader: Upgrader;
   readonly #member: Member;
   readonly #dependencies: LeaderDutiesDependencies;
@@ -83,7 +85,16 @@ export class LeaderDuties implements Duty {
     const comparing = { intervalMs: timing.compareMs, pollMs: LEADER_TIMES.digestPollMs };
     this.#comparer = new StateComparer(member, comparison, comparing);
     this.leases = new Leases(member.replica, member.logger, timing);
-    this.#immediateTasks = [this.leases, this.#voters, this.upgrader, this.#comparer, this.#logTime, this.#placer];
+    this.groupLeases = new GroupLeases(member);
+    this.#immediateTasks = [
+      this.leases,
+      this.groupLeases,
+      this.#voters,
+      this.upgrader,
+      this.#comparer,
+      this.#logTime,
+      this.#placer,
+    ];
     this.#timedTasks = [this.#deadlines, this.#schedules, this.#purger, this.#overdue];
   }
 
@@ -111,6 +122,7 @@ export class LeaderDuties implements Duty {
   changed(events: readonly ChangeEvent[]): void {
     if (this.#timer === null) return;
     this.leases.changed(events);
+    this.groupLeases.changed(events);
     if (events.some(affectsPlacement)) this.#placer.wake();
     if (events.some(({ kind }) => kind === 'node')) void this.#voters.review();
     if (events.some(({ kind }) => kind === 'pool')) void this.#managers.review();
@@ -155,6 +167,7 @@ export class LeaderDuties implements Duty {
     if (now - this.#reviewedAt > 4 * LEADER_TIMES.reviewMs) this.#restartAfterSuspension();
     this.#reviewedAt = now;
     void this.leases.review();
+    void this.groupLeases.review();
     void this.#overdue.review();
     void this.#logTime.review();
     void this.#voters.review();
@@ -166,6 +179,7 @@ export class LeaderDuties implements Duty {
 
   #restartAfterSuspension(): void {
     this.leases.restartAfterSuspension();
+    this.groupLeases.restartAfterSuspension();
     this.#voters.restartAfterSuspension();
   }
 }

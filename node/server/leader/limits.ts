@@ -7,7 +7,7 @@ export const LEADER_LIMITS = {
   placementsPerRound: 512,
   /** Renewals of leases in one request to the leader. */
   renewalsPerRequest: 2_000,
-  /** Lost runners, silent attempts of hosted runners, or overdue attempts of workers, in one proposal. */
+  /** Lost runners, silent or overdue attempts, or expired leases of groups, in one proposal. */
   lossesPerRound: 256,
   /** Firings of schedules in one proposal. */
   firingsPerRound: 512,

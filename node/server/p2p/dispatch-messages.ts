@@ -102,6 +102,8 @@ export const DISPATCH = new MemberProtocol([
   defineCall('renewLease', renewalRequest, renewal),
   /** To the leader, for the workers and hosted runners that the sender has heard from. The answers have the same order. */
   defineCall('renewLeases', z.object({ renewals: z.array(lease).readonly() }), z.array(renewal).readonly()),
+  /** To the leader, from level 5. False: it has not renewed the lease of the group. */
+  defineCall('renewGroupLease', z.object({ group: text }), z.boolean()),
   /** To the leader: the member through which a worker last renewed its lease. */
   defineCall('locateSession', z.object({ worker: nodeId }), nodeId.nullable()),
   /** To the leader. Other members answer null. */

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { shortText } from '../../base/fields.ts';
+import { identifier, shortText } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { numberIn } from '../fields/fields.ts';
@@ -69,6 +69,28 @@ export const putBlobs = endpoint({
     200: {
       description: 'All blobs were stored. Contains their names (`sha256:…`) in the order of the request.',
       schema: z.object({ names: z.array(z.string()) }),
+    },
+  },
+});
+
+export const uploadTree = endpoint({
+  method: 'POST',
+  path: '/v1/trees',
+  scope: 'blobs:write',
+  own: 'project',
+  summary: 'Upload a tar archive, plain or with gzip, as a tree of input files',
+  query: z.strictObject({
+    project: identifier
+      .optional()
+      .describe('The project whose share of the space it uses. Default: that of the token.'),
+  }),
+  body: { kind: 'stream', types: null, content: null },
+  responses: {
+    200: {
+      description: 'All files were stored.',
+      schema: z
+        .object({ rootDigest: z.string().describe('For `inputs.rootDigest` of a job.') })
+        .meta({ id: 'UploadedTree' }),
     },
   },
 });

@@ -4,11 +4,13 @@ import { Rejection } from '../../base/errors.ts';
 import { shortText } from '../../base/fields.ts';
 import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
+import { formatDuration } from '../../base/units.ts';
 import type { Group } from '../../jobs/group.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
 import { type ClusterState, type Listing, matchesId, withSimilarId } from '../../state/index.ts';
 import {
   consistency,
+  durationMs,
   groupParams,
   keyHeaders,
   pageSchema,
@@ -38,6 +40,15 @@ export const groupBody = z.strictObject({
     .boolean()
     .optional()
     .describe('The first job that fails, times out, is lost or expires cancels the others.'),
+  lease: durationMs
+    .pipe(
+      z
+        .number()
+        .min(LIMITS.groupLeaseMinMs, `must be at least ${formatDuration(LIMITS.groupLeaseMinMs)}`)
+        .max(LIMITS.groupLeaseMaxMs, `must be at most ${formatDuration(LIMITS.groupLeaseMaxMs)}`),
+    )
+    .optional()
+    .describe('The group is cancelled if it is not renewed for this long, such as "30s". Default: no lease.'),
 });
 
 export const createGroup = endpoint({
@@ -53,9 +64,11 @@ export const createGroup = endpoint({
     200: { description: 'The group that was created earlier with this idempotency key.', schema: groupView },
   },
   command({ body }, { newId, idempotencyOf }) {
-    const { name = null, project, labels = {}, maxRunning = null, failFast = false } = body;
+    const { name = null, project, labels = {}, maxRunning = null, failFast = false, lease: leaseMs } = body;
     const spec = { name, project, labels, maxRunning, onFailure: failFast ? 'cancel' : 'continue' } as const;
-    return { kind: 'createGroup', id: newId() as GroupId, spec, idempotency: idempotencyOf(spec) };
+    const lease = leaseMs === undefined ? {} : { leaseMs };
+    const idempotency = idempotencyOf({ ...spec, ...lease });
+    return { kind: 'createGroup', id: newId() as GroupId, spec, idempotency, ...lease };
   },
   answer: (state, _input, { result }) => toGroupView(findGroup(state, result.group)),
   location: ({ id }) => `/v1/groups/${id}`,
@@ -131,6 +144,16 @@ export const cancelGroup = endpoint({
   responses: group,
   command: ({ params }) => ({ kind: 'cancelGroup', id: params.id }),
   answer: (state, { params }) => toGroupView(findGroup(state, params.id)),
+});
+
+export const renewGroup = endpoint({
+  method: 'POST',
+  path: '/v1/groups/:id/renew',
+  scope: 'jobs:write',
+  own: 'group',
+  summary: 'Renew the lease of a group; it is safe to repeat, at any node',
+  params: groupParams,
+  responses: { 200: { description: 'The group, whose lease begins again unless it is released.', schema: groupView } },
 });
 
 export const waitForGroup = endpoint({

@@ -19,6 +19,16 @@ export const groupView = z
     createdAt: time,
     finishedAt: time.nullable(),
     cancelledBy: z.string().nullable().describe('Who or what cancelled its jobs; null if the group was not cancelled.'),
+    lease: z
+      .object({
+        durationMs: z.int(),
+        state: z
+          .enum(['held', 'released', 'expired'])
+          .describe('`released`: the group has finished or was cancelled, and needs no more renewals.'),
+      })
+      .meta({ id: 'GroupLease' })
+      .optional()
+      .describe('Absent if the group was created without a lease.'),
     index: z.int(),
   })
   .meta({ id: 'Group' });
@@ -39,6 +49,7 @@ export function toGroupView(group: Group): GroupView {
     createdAt: toTime(group.createdAt),
     finishedAt: group.state === 'finished' ? toTime(group.finishedAt) : null,
     cancelledBy: cancelled?.by ?? null,
+    ...(group.lease && { lease: group.lease }),
     index,
   };
 }

@@ -3,6 +3,7 @@ import { type Checked, isNewJobId, oneOf, shape } from '../../base/checks.ts';
 import type { JobId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
+import { refuseIfExpired } from '../../jobs/group.ts';
 import { FINAL_STATES, type FinalState, type UnfinishedJob } from '../../jobs/job.ts';
 import { depthOf } from '../../jobs/nesting.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
@@ -134,6 +135,8 @@ function checkGroup(state: ClusterState, { group: id, project }: JobPlan, by: Ca
   const group = state.groups.get(id);
   if (group === undefined || !mayIn(by, 'jobs:write', group.project))
     return refuse('unknownGroup', `group: no group has the id ${id}`, 'group');
+  const expired = refuseIfExpired(group);
+  if (expired !== null) return expired;
   if (group.state !== 'open') {
     const next = 'create another group, or submit the job without one';
     return refuse('groupClosed', `group: the group ${id} is ${group.state} and accepts no more jobs: ${next}`, 'group');

@@ -12,7 +12,7 @@ import {
 import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { createGroup as newGroup, type Group, type GroupSpec } from '../../jobs/group.ts';
+import { createGroup as newGroup, endLease, heldLeaseMs, type Group, type GroupSpec } from '../../jobs/group.ts';
 import { type JobCaller, NOT_OWN } from '../access/permissions.ts';
 import { projectsOfGroup } from '../access/projects.ts';
 import { isLabels } from '../admission/field-checks.ts';
@@ -39,7 +39,10 @@ export const createGroup = defineLogCommand({
     spec: isGroupSpec,
     /** Absent: none. */
     idempotency: optional(orNull(isIdempotency)),
+    /** Absent: the group has no lease. */
+    leaseMs: optional(positiveUpTo(LIMITS.groupLeaseMaxMs)),
   },
+  featuresOfFields: ({ leaseMs }) => [leaseMs !== undefined && 'groupLeases'],
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: (_, { spec }) => [spec.project],
@@ -54,7 +57,7 @@ export const createGroup = defineLogCommand({
   audit: ({ id }) => ({ action: 'createGroup', kind: 'group', objects: [id], effect: 'createOnly' }),
   addsHistory: () => true,
   apply(changes, command, by) {
-    const { id, spec, idempotency = null } = command;
+    const { id, spec, idempotency = null, leaseMs } = command;
     const { groups } = changes.state;
     const known = knownRequest(changes.state, idempotency, by, 'group');
     if (known !== null) return known;
@@ -66,7 +69,8 @@ export const createGroup = defineLogCommand({
     const { name, project, labels, maxRunning, onFailure } = spec;
     const group = newGroup(id, { name, project, labels, maxRunning, onFailure }, by.id, changes.now);
     const rights = clusterHas(changes.state, 'keptJobLimits') ? limitedRightsOf(changes.state, by, project) : undefined;
-    changes.putGroup({ ...group, ...(rights && { rights }) });
+    const lease = leaseMs === undefined ? undefined : ({ durationMs: leaseMs, state: 'held' } as const);
+    changes.putGroup({ ...group, ...(rights && { rights }), ...(lease && { lease }) });
     return { ok: true, group: id };
   },
   repeat: (state, { id, idempotency = null }, by) => repeatedRequest(state, idempotency, by, { group: id }),
@@ -101,6 +105,22 @@ export const cancelGroup = defineLogCommand({
     if ('code' in group) return group;
     if (group.state === 'finished') return refuse('alreadyFinal', 'the group has already finished');
     changes.cancelGroup(group, by);
+    return DONE;
+  },
+});
+
+/** From the leader, which alone knows the renewals. */
+export const expireGroupLease = defineLogCommand({
+  kind: 'expireGroupLease',
+  fields: { id: isAnyGroupId },
+  feature: 'groupLeases',
+  scope: null,
+  system: 'may',
+  apply(changes, { id }) {
+    const group = changes.state.groups.get(id);
+    // The group may have finished since the leader decided.
+    if (group === undefined || heldLeaseMs(group) === null) return DONE;
+    changes.cancelGroup(endLease(group, 'expired'), "the expiry of the group's lease");
     return DONE;
   },
 });

@@ -10,7 +10,7 @@ export { endDeadlock, lendPermit, preempt } from './blocked-jobs.ts';
 export { archiveLogs, keepLog } from './logs.ts';
 export { deleteJob, purge } from './purge.ts';
 export { clock, restartWaits, setClock } from './clock.ts';
-export { cancelGroup, closeGroup, createGroup } from './groups.ts';
+export { cancelGroup, closeGroup, createGroup, expireGroupLease } from './groups.ts';
 export { createSchedule, deleteSchedule, setSchedule } from './schedules.ts';
 export { fireSchedule, planSchedule, triggerSchedule } from './schedule-firings.ts';
 export { deleteSecret, setSecret } from './secrets.ts';

@@ -2,7 +2,7 @@
 import type { Exchange } from '../../access/identity-provider.ts';
 import type { Secret } from '../../access/secret.ts';
 import type { ContentName } from '../../content/content-name.ts';
-import type { Group } from '../../jobs/group.ts';
+import { type Group, heldLeaseMs } from '../../jobs/group.ts';
 import type { IndexRule } from './record-index.ts';
 
 export type Rules<Value> = Readonly<Record<string, IndexRule<Value>>>;
@@ -29,7 +29,11 @@ export const LISTED = {
   idEnd: { termOf: ({ id }) => endOf(id) },
 } satisfies Rules<{ readonly id: string; readonly project: string }>;
 
-export const GROUP_INDEXES = { ...LISTED, name: { termOf: ({ name }) => name } } satisfies Rules<Group>;
+export const GROUP_INDEXES = {
+  ...LISTED,
+  name: { termOf: ({ name }) => name },
+  leased: { termOf: (group) => (heldLeaseMs(group) === null ? null : ALL) },
+} satisfies Rules<Group>;
 
 export const SECRET_INDEXES = {
   /** The secrets that are not part of a pipeline or of another record. */

@@ -60,6 +60,7 @@ describe('the audit log', () => {
         "endDeadlock",
         "endGitlabJob",
         "ended",
+        "expireGroupLease",
         "fireSchedule",
         "handBack",
         "keepLog",

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { ClientRequest } from 'node:http';
 import { duplexPair } from 'node:stream';
+import { packTar } from 'modern-tar';
 import { pino } from 'pino';
 import { expect, onTestFinished } from 'vitest';
 import { BLOB_LIMITS } from '../../../node/blobs/bytes/limits.ts';
@@ -164,6 +165,17 @@ async function blobUploads(): Promise<Contest> {
   };
 }
 
+async function archiveEntries(): Promise<Contest> {
+  const blobs = new FakeBlobs();
+  const trap = new Trap();
+  const archive = await packTar([{ header: { name: 'folder/', type: 'directory', size: 0 } }]);
+  async function* unfinished(): AsyncGenerator<Uint8Array, void> {
+    yield archive.subarray(0, 512);
+    await trap.enter();
+  }
+  return { take: (project) => trap.race(() => refusalOf(() => blobs.putArchive(unfinished(), project))) };
+}
+
 async function mirrorFetches(): Promise<Contest> {
   const self = 'self' as NodeId;
   const registries = [{ name: 'registry.example', origin: 'http://127.0.0.1:1' }];
@@ -269,6 +281,7 @@ export const NODE_CONTESTS = {
   batchesInFlight,
   batchRefs,
   blobUploads,
+  archiveEntries,
   grpcUploads,
   mirrorFetches,
   execProcesses,

@@ -1,4 +1,5 @@
 import type { GroupView } from '../../../../src/api/views/views.ts';
+import { formatDuration } from '../../../../src/base/units.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { JOB_STATES } from '../../../../src/jobs/job.ts';
 import { awaitedGroup } from '../../../client/watch-waits.ts';
@@ -105,6 +106,7 @@ function describeGroup(view: GroupView): string {
     ['project', view.project],
     ['jobs', countsOf(view)],
     ['max running', view.maxRunning === null ? null : String(view.maxRunning)],
+    ['lease', view.lease === undefined ? null : `${formatDuration(view.lease.durationMs)}, ${view.lease.state}`],
     ['cancelled', view.cancelledBy === null ? null : `by ${view.cancelledBy}`],
     ['created', `${view.createdAt} by ${view.createdBy}`],
     ['finished', view.finishedAt],

@@ -70,6 +70,7 @@ export const STATUS_OF: Readonly<Record<RejectionCode | FaultCode | HttpCode, nu
   unknownParent: 422,
   unknownSecret: 422,
   groupClosed: 409,
+  leaseExpired: 409,
   wrongProject: 422,
   schedulePaused: 409,
   scheduleBusy: 409,

@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { shareHolder } from '../../../../src/access/auth.ts';
+import { allowsIn } from '../../../../src/access/grants.ts';
 import {
   findBlob,
   findMissingBlobs,
@@ -7,6 +8,7 @@ import {
   putBlobPart,
   putBlobs,
   readBlob,
+  uploadTree,
 } from '../../../../src/api/endpoints/blobs.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -19,7 +21,7 @@ import { type Answer, handle, type Headers, json, type Route, type RouteInput } 
 /** What the routes need of the blobs. */
 export type ServedBlobs = Pick<
   BlobStore,
-  'put' | 'putAll' | 'putPart' | 'open' | 'stat' | 'missing' | 'exportAll' | 'keepAsLog'
+  'put' | 'putAll' | 'putArchive' | 'putPart' | 'open' | 'stat' | 'missing' | 'exportAll' | 'keepAsLog'
 >;
 
 export type Precondition = 'holds' | 'notModified' | 'failed';
@@ -54,6 +56,12 @@ export function blobRoutes(blobs: ServedBlobs): readonly Route[] {
     handle(putBlobs, async ({ raw, identity }) =>
       json({ names: await blobs.putAll(readChunks(raw), shareHolder(identity)) }),
     ),
+    handle(uploadTree, async ({ query: { project }, raw, identity }) => {
+      if (project !== undefined && !allowsIn(identity, 'blobs:write', project)) {
+        throw new Rejection('forbidden', `this needs the scope blobs:write in the project ${project}`);
+      }
+      return json({ rootDigest: await blobs.putArchive(readChunks(raw), project ?? shareHolder(identity)) });
+    }),
     handle(findMissingBlobs, async ({ body }) => {
       const missing = await blobs.missing(body.names.map(parseFileName));
       return json({ missing: missing.map(formatName) });

@@ -1,5 +1,5 @@
 import type { Identity } from '../../../../src/access/auth.ts';
-import { submitToGroup, waitForGroup } from '../../../../src/api/endpoints/groups.ts';
+import { renewGroup, submitToGroup, waitForGroup } from '../../../../src/api/endpoints/groups.ts';
 import {
   cancelJob,
   deleteJob,
@@ -70,6 +70,7 @@ export function groupRoutes(core: Core): readonly Route[] {
       submitToGroup,
       async ({ params, body, ...request }) => await submitOne(core, inGroup(body, params.id), request),
     ),
+    handle(renewGroup, async ({ params, identity }) => json(await core.groups.renew(params.id, identity.principal))),
     handle(waitForGroup, ({ params, query, signal }) =>
       answerWait(signal(), (abort) => core.groups.wait(params.id, query.timeout, abort)),
     ),

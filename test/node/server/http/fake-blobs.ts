@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import type { PartResult, PutResult } from '../../../../node/blobs/api/blob-store.ts';
 import { exportBlobs, type ExportedStore } from '../../../../node/blobs/export-blobs.ts';
 import { putAll } from '../../../../node/blobs/put-all.ts';
+import { ArchiveTrees } from '../../../../node/blobs/trees/archive-trees.ts';
 import type { ServedBlobs } from '../../../../node/server/http/routes/blobs.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { BlobName } from '../../../../src/content/cas/digest.ts';
@@ -11,6 +12,13 @@ export class FakeBlobs implements ServedBlobs {
   readonly stored = new Map<string, Buffer>();
   /** The projects of the blobs that are kept like logs, by hash. */
   readonly logs = new Map<string, string>();
+  readonly #archives = new ArchiveTrees({
+    putMany: async (blobs) => blobs.map(({ bytes }) => this.add(Buffer.from(bytes))),
+    putLarge: async (content) => {
+      const bytes = Buffer.concat(await Array.fromAsync(content));
+      return { function: 'sha256', hash: this.add(bytes), size: bytes.length };
+    },
+  });
 
   add(bytes: Buffer): string {
     const hash = createHash('sha256').update(bytes).digest('hex');
@@ -40,6 +48,10 @@ export class FakeBlobs implements ServedBlobs {
 
   async putAll(source: AsyncIterable<Uint8Array>): Promise<readonly string[]> {
     return await putAll(source, async (blobs) => blobs.map(({ bytes }) => this.add(Buffer.from(bytes))));
+  }
+
+  async putArchive(source: AsyncIterable<Uint8Array>, project: string): Promise<string> {
+    return await this.#archives.put(source, project);
   }
 
   async missing(names: readonly BlobName[]): Promise<readonly BlobName[]> {

@@ -208,6 +208,7 @@ export class FakeCore implements Core {
   };
 
   readonly groups: Mutable<Core['groups']> = {
+    renew: async (id: GroupId): Promise<GroupView> => toGroupView(findGroup(this.replica.state, id)),
     wait: async (id: GroupId, timeoutMs: number, signal: AbortSignal): Promise<GroupView> => {
       this.calls.push({ method: 'groups.wait', arguments: [id, timeoutMs, signal] });
       return toGroupView(findGroup(this.replica.state, id));

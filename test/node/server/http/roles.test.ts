@@ -95,6 +95,8 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
     headers: { 'content-type': 'application/octet-stream' },
     body: Buffer.from([0, 0, 0, 1, 0]),
   }),
+  // This is an empty archive.
+  'POST /v1/trees': (project) => ({ query: `project=${project}`, body: Buffer.alloc(1024) }),
   'PUT /v1/blobs/sha256/:hash': () => ({ body: 'x' }),
   'POST /v1/blobs/sha256/:hash/parts': () => ({ query: 'size=1', body: 'x' }),
   'PUT /v2/*': () => ({ headers: { 'content-type': IMAGE }, body: JSON.stringify(imageOf('x')) }),

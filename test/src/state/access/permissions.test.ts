@@ -52,6 +52,7 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
   closeGroup: { kind: 'closeGroup', id: groupId(1) },
   deleteJob: { kind: 'deleteJob', purged: { job: jobId(9), index: 1, project: 'p' }, readAt: 1 },
   cancelGroup: { kind: 'cancelGroup', id: groupId(1) },
+  expireGroupLease: { kind: 'expireGroupLease', id: groupId(1) },
   createPipeline: createPipeline(1),
   notePipeline: {
     kind: 'notePipeline',
@@ -438,6 +439,7 @@ describe('the table', () => {
       'leaveRunner',
       'stopRunner',
       'clock',
+      'expireGroupLease',
       'useJoinToken',
     ];
     for (const kind of own) expect(DEFINITIONS[kind]).toMatchObject({ scope: null, system: 'may' });
