@@ -1,31 +1,30 @@
 import type { JobSpec } from '../../api/fields/job-spec.ts';
-import { type BatchLine, type GroupView, isFinalView } from '../../api/views/views.ts';
+import type { BatchLine } from '../../api/views/views.ts';
 import { FINAL_STATES, type FinalState } from '../../jobs/job.ts';
 import type { BodyOf, CallOptions } from '../http/calls.ts';
 import { ApiError, isClientError } from '../http/client-error.ts';
 import { randomKey } from '../http/portable.ts';
 import { sleepBeforeRetry } from '../http/transport.ts';
 import type { EventsClient } from './events-client.ts';
-import type { JobsClient, SubmitOptions } from './jobs-client.ts';
-import { type MappedJob, Mapping, type MappingOptions } from './mapping.ts';
+import { endedJobsOf, type MapGroup, type MapGroupDependencies, openMapGroup } from './map-group.ts';
+import { type Line, type MappedJob, Mapping, type MappingOptions } from './mapping.ts';
+import { NO_JOB } from './submit-batch.ts';
 
 export interface MapOptions extends BodyOf<'POST /v1/groups'>, Partial<MappingOptions> {
   /**
-   * Identifies the whole run: a program that crashed and starts again with the same key, items and specs within a day
-   * continues where it was, and runs nothing twice.
+   * Identifies the whole run: a program that starts again with the same key, items and specs within a day continues
+   * where it was. Only the items whose jobs were cancelled with the loop run again.
    */
   readonly idempotencyKey?: string;
   /** Cancels all jobs that are not final. */
   readonly signal?: AbortSignal;
 }
 
-export interface MapDependencies {
-  readonly groups: {
-    create(request: BodyOf<'POST /v1/groups'>, options: SubmitOptions): Promise<GroupView>;
+export interface MapDependencies extends MapGroupDependencies {
+  readonly groups: MapGroupDependencies['groups'] & {
     close(id: string, options: CallOptions): Promise<unknown>;
     cancel(id: string): Promise<unknown>;
   };
-  readonly jobs: JobsClient;
   readonly events: EventsClient;
   /** How long a submission is repeated that nodes cannot accept now. */
   readonly retryForMs: number;
@@ -48,12 +47,12 @@ export async function* mapJobs<Item>(
   { idempotencyKey: key = randomKey(), signal, ahead = DEFAULT_AHEAD, order = 'finished', ...request }: MapOptions,
 ): AsyncGenerator<MappedJob<Item>, void> {
   const { groups } = dependencies;
-  const group = await groups.create(request, { idempotencyKey: key, ...(signal && { signal }) });
+  const opened = await openMapGroup(dependencies, request, key, { ...(signal && { signal }) });
+  const { group } = opened;
   const stop = new AbortController();
   const mapping = new Mapping<Item>({ ahead: Math.max(1, ahead), order });
   const run = new MapRun(dependencies, mapping, {
-    group,
-    key,
+    ...opened,
     signal: signal === undefined ? stop.signal : AbortSignal.any([signal, stop.signal]),
   });
   let done = false;
@@ -71,9 +70,7 @@ export async function* mapJobs<Item>(
   }
 }
 
-interface MapRunOptions {
-  readonly group: GroupView;
-  readonly key: string;
+interface MapRunOptions extends MapGroup {
   readonly signal: AbortSignal;
 }
 
@@ -103,18 +100,18 @@ class MapRun<Item> {
 
   async submit(): Promise<void> {
     const { groups } = this.#dependencies;
-    const { group, signal } = this.#options;
+    const { group, key, signal } = this.#options;
     for (;;) {
       const lines = await this.#mapping.takeLines((first) => Math.min(CHUNK_JOBS, KEY_LINES - (first % KEY_LINES)));
       const [first] = lines;
       if (first === undefined) break;
-      const answers = await this.#submitChunk(
-        lines.map(({ line }) => line),
-        first.index,
-      );
+      const open = await this.#takeEarlierResults(lines, first.index);
+      if (open.size === 0) continue;
+      const texts = lines.map((line) => (open.has(line) ? line.line : NO_JOB));
+      const answers = await this.#submitChunk(texts, first.index, key);
       for (const [at, answer] of answers.entries()) {
         const line = lines[at];
-        if (line === undefined) continue;
+        if (line === undefined || !open.has(line)) continue;
         if ('id' in answer) this.#mapping.submitted(answer.id, line);
         else this.#refused(answer.error);
       }
@@ -146,17 +143,36 @@ class MapRun<Item> {
 
   async #readAgain(): Promise<void> {
     const { group, signal } = this.#options;
-    for await (const job of this.#dependencies.jobs.all({ group: group.id, limit: 500 }, { signal })) {
-      if (!isFinalView(job)) continue;
-      const { id, state, exitCode, signal: by, reason, attempts } = job;
-      const runner = attempts.at(-1)?.runner ?? null;
-      this.#mapping.ended({ id, state, exitCode, signal: by, reason, attempt: attempts.length, runner });
+    for await (const job of endedJobsOf(this.#dependencies.jobs, group.id, { signal })) this.#mapping.ended(job);
+  }
+
+  /**
+   * Reports the results that interrupted groups have, and returns the other lines. Sending a line to such a group
+   * creates no job, because the group is closed, but it returns the id of the job that the line became earlier.
+   */
+  async #takeEarlierResults(lines: readonly Line<Item>[], first: number): Promise<ReadonlySet<Line<Item>>> {
+    const open = new Set(lines);
+    for (const { group, key, results } of this.#options.interrupted) {
+      if (results.size === 0 || open.size === 0) continue;
+      const texts = lines.map((line) => (open.has(line) ? inGroup(line.line, group.id) : NO_JOB));
+      for (const [at, answer] of (await this.#submitChunk(texts, first, key)).entries()) {
+        const line = lines[at];
+        if (line === undefined || !open.has(line)) continue;
+        if ('error' in answer && answer.error.code !== 'groupClosed')
+          throw new ApiError(answer.error, '/v1/jobs/batch');
+        const job = 'id' in answer ? results.get(answer.id) : undefined;
+        if (job === undefined) continue;
+        open.delete(line);
+        this.#mapping.submitted(job.id, line);
+        this.#mapping.ended(job);
+      }
     }
+    return open;
   }
 
   /** A line is accepted once under its key and number, so all of them may be sent again because of one. */
-  async #submitChunk(lines: readonly string[], first: number): Promise<readonly BatchLine[]> {
-    const { key, signal } = this.#options;
+  async #submitChunk(lines: readonly string[], first: number, key: string): Promise<readonly BatchLine[]> {
+    const { signal } = this.#options;
     const part = { idempotencyKey: `${key}.${Math.floor(first / KEY_LINES)}`, from: (first % KEY_LINES) + 1, signal };
     const startedAt = performance.now();
     for (let tries = 1; ; tries += 1) {
@@ -178,6 +194,10 @@ class MapRun<Item> {
     if (problem.code !== 'groupClosed' || !this.#options.group.failFast) throw new ApiError(problem, '/v1/jobs/batch');
     this.#mapping.endItems();
   }
+}
+
+function inGroup(line: string, group: string): string {
+  return JSON.stringify({ ...(JSON.parse(line) as JobSpec), group });
 }
 
 /** Status 0: it is unknown whether the job was accepted. */

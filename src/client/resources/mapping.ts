@@ -26,7 +26,7 @@ export interface MappingOptions {
   readonly order: 'finished' | 'items';
 }
 
-interface Line<Item> {
+export interface Line<Item> {
   readonly item: Item;
   readonly index: number;
   readonly line: string;

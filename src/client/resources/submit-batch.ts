@@ -63,8 +63,8 @@ interface BatchRequest {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Sent in place of a line that is refused here, so that the others keep their numbers. A node refuses it. */
-const NO_JOB = 'null';
+/** Sent in place of a line that must not become a job, so that the others keep their numbers. A node refuses it. */
+export const NO_JOB = 'null';
 
 async function* submitNamed(
   transport: Transport,

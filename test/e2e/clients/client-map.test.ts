@@ -113,6 +113,27 @@ describe('a map over items', () => {
     expect(await jobsOf('twice')).toBe(ITEMS.length);
   });
 
+  it('continues after exceptions in its loop, and keeps the results that it has', async () => {
+    const client = await clientOf([0]);
+    const options = { idempotencyKey: 'buggy', ahead: 16, maxRunning: 8, order: 'items' } as const;
+    const readUntil = async (failsAt: number, jobs: string[]) => {
+      for await (const { item, job } of mapOver(client, options)) {
+        if (item === failsAt) throw new Error('a bug in the loop');
+        expect(job.exitCode).toBe(item % 2);
+        jobs.push(job.id);
+      }
+    };
+    const first: string[] = [];
+    const second: string[] = [];
+    const last: string[] = [];
+    await expect(readUntil(3, first)).rejects.toThrow('a bug in the loop');
+    await expect(readUntil(20, second)).rejects.toThrow('a bug in the loop');
+    await readUntil(Infinity, last);
+    expect(last).toHaveLength(ITEMS.length);
+    expect(last.slice(0, 3)).toEqual(first);
+    expect(last.slice(0, 20)).toEqual(second);
+  });
+
   it('loses and repeats nothing when the node that it is connected to is killed', async () => {
     const client = await clientOf([1, 2, 0]);
     const results = [];

@@ -11,7 +11,7 @@ import {
   jobView,
 } from '../../../support/command-line/fake-api.ts';
 
-const GROUP = { id: 'group-1', state: 'open', failFast: false, counts: { succeeded: 0 }, index: 5 };
+const GROUP = { id: 'group-1', state: 'open', failFast: false, cancelledBy: null, counts: { succeeded: 0 }, index: 5 };
 
 /** Takes jobs as a node does, once for each number under a key, and ends them when the test says so. */
 class FakeGroup {

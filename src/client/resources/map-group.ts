@@ -1,0 +1,67 @@
+import { type GroupView, isFinalView } from '../../api/views/views.ts';
+import type { BodyOf, CallOptions } from '../http/calls.ts';
+import type { JobsClient, SubmitOptions } from './jobs-client.ts';
+import type { EndedJob } from './mapping.ts';
+
+export interface MapGroupDependencies {
+  readonly groups: {
+    create(request: BodyOf<'POST /v1/groups'>, options: SubmitOptions): Promise<GroupView>;
+    wait(id: string, options: CallOptions): Promise<unknown>;
+  };
+  readonly jobs: JobsClient;
+}
+
+export interface KeyedGroup {
+  readonly group: GroupView;
+  /** The idempotency key of the group, from which those of its jobs are derived. */
+  readonly key: string;
+}
+
+/** The group of an earlier start of the program, which was cancelled and therefore accepts no more jobs. */
+export interface InterruptedGroup extends KeyedGroup {
+  /** Its jobs that have ended by themselves, by their ids. */
+  readonly results: ReadonlyMap<string, EndedJob>;
+}
+
+export interface MapGroup extends KeyedGroup {
+  readonly interrupted: readonly InterruptedGroup[];
+}
+
+/**
+ * Returns the group that receives the jobs of a map. An exception in the caller's loop looks like a `break`, and so
+ * cancels the group. A later start with the same key then continues in a successor of that group.
+ */
+export async function openMapGroup(
+  { groups, jobs }: MapGroupDependencies,
+  request: BodyOf<'POST /v1/groups'>,
+  firstKey: string,
+  call: CallOptions,
+): Promise<MapGroup> {
+  const interrupted: InterruptedGroup[] = [];
+  for (let key = firstKey; ;) {
+    const group = await groups.create(request, { idempotencyKey: key, ...call });
+    if (!wasInterrupted(group)) return { group, key, interrupted };
+    // An item must not run again while its earlier job is still stopping.
+    await groups.wait(group.id, call);
+    const results = new Map<string, EndedJob>();
+    for await (const job of endedJobsOf(jobs, group.id, call)) if (job.state !== 'cancelled') results.set(job.id, job);
+    interrupted.push({ group, key, results });
+    // A key made from the caller's would outlive that key, and return old results to the run of another day.
+    key = `${group.id}.next`;
+  }
+}
+
+export async function* endedJobsOf(jobs: JobsClient, group: string, call: CallOptions): AsyncGenerator<EndedJob, void> {
+  for await (const job of jobs.all({ group, limit: 500 }, call)) {
+    if (!isFinalView(job)) continue;
+    const { id, state, exitCode, signal, reason, attempts } = job;
+    const runner = attempts.at(-1)?.runner ?? null;
+    yield { id, state, exitCode, signal, reason, attempt: attempts.length, runner };
+  }
+}
+
+/** A group that `failFast` has cancelled is complete. */
+function wasInterrupted({ cancelledBy, failFast, counts }: GroupView): boolean {
+  const hasFailed = counts.failed + counts.timedOut + counts.lost + counts.expired > 0;
+  return cancelledBy !== null && !(failFast && hasFailed);
+}
