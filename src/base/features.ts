@@ -36,6 +36,8 @@ export const FEATURES = {
   localLogRetention: 4,
   /** Members and workers resume a command in a running job instead of starting it again. */
   resumableExec: 4,
+  /** Members and workers connect clients to the ports of running jobs. */
+  portForwarding: 5,
   /** A group can have a lease, whose expiry cancels it. */
   groupLeases: 5,
 
@@ -150,6 +152,8 @@ export const FEATURES = {
   runnerSuccessors: 3,
   /** It lets an attempt reach its own Android devices, and no others. */
   runnerAdbRelay: 4,
+  /** It connects clients to the ports of attempts. */
+  runnerPorts: 5,
 
   // Workers and pools
 

@@ -528,7 +528,7 @@ export const LIMITS = {
   stopReportMs: 10_000,
   /** How long `quorate runner drain --wait` waits for the jobs of a runner without `--timeout`. */
   drainWaitMs: 60 * 60 * 1000,
-  /** Commands and shells that clients run in the jobs of one machine at the same time. */
+  /** Commands, shells and connections to ports that clients have in the jobs of one machine at the same time. */
   execProcesses: 256,
   /** How long the client of such a command may ignore pings, as while it is suspended. Then the command ends. */
   execSilentMs: 30 * 60 * 1000,
@@ -536,6 +536,12 @@ export const LIMITS = {
   execResumeMs: 90_000,
   /** The unacknowledged output that a machine keeps for such a command, and likewise its input. */
   execBufferBytes: 1024 * 1024,
+  /** How long a port of a job may take to accept a client's connection. */
+  portConnectMs: 10_000,
+  /** How long a client may take to read the rest of such a connection after the job has ended. Then it is reset. */
+  portDrainMs: 30_000,
+  /** Equal connections of one caller to a port share an entry of the audit log for this long. */
+  portAuditMs: 60_000,
   /** Ended attempts whose output one machine keeps; the oldest are removed first. */
   keptAttempts: 20_000,
   /** How long one machine keeps the output of an ended attempt. A job's last one usually goes with the job. */

@@ -94,6 +94,7 @@ const SEPARATE = [
   'workerReservedMemoryBytes', 'workerReservedDiskBytes',
   'hostedWaitMaxMs', 'hostedLogPieceBytes', 'hostedArtifactBytes', 'httpHeaderBytes', 'logBytes', 'stopReportMs',
   'drainWaitMs', 'execSilentMs', 'execResumeMs', 'execBufferBytes', 'keptAttemptsMs', 'keptAttemptsMinMs',
+  'portConnectMs', 'portDrainMs', 'portAuditMs',
   'workerOverdueMs',
 ] as const;
 
