@@ -25,7 +25,10 @@ export interface ClientOptions extends Omit<TransportOptions, 'urls'> {
   readonly reconnectMs?: number;
   /** A connection that follows a log or events is replaced when nothing arrived for this long. */
   readonly silentMs?: number;
-  /** Called when the token would cross a network unencrypted. When left out, Node prints this once for each process. */
+  /**
+   * Called when the token would cross a network unencrypted, and when work fails whose results nothing reads. When left
+   * out, warnings are printed.
+   */
   readonly onWarning?: (message: string) => void;
 }
 
@@ -68,15 +71,15 @@ export class QuorateClient {
     urls,
     reconnectMs = DEFAULT_RECONNECT_MS,
     silentMs = DEFAULT_SILENT_MS,
-    onWarning = printWarning,
+    onWarning,
     ...options
   }: ClientOptions = {}) {
     // A token is sent only to the addresses that it was given for.
     const cluster = urls === undefined ? findCluster() : { urls };
     const connection = { ...cluster, ...options };
-    const calls = new Calls(new Transport(connection), { reconnectMs });
+    const calls = new Calls(new Transport(connection), { reconnectMs, warn: onWarning ?? console.warn });
     const warning = unencryptedToken(connection);
-    if (warning !== null) onWarning(warning);
+    if (warning !== null) (onWarning ?? printWarning)(warning);
     this.#calls = calls;
     this.jobs = new JobsClient(calls, { silentMs });
     this.queues = new QueuesClient(calls);

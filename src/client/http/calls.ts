@@ -84,6 +84,7 @@ type Query = Readonly<Record<string, string | number | readonly string[] | null 
 export interface CallsOptions {
   /** How long a wait or a followed log keeps retrying while no node is reachable. */
   readonly reconnectMs: number;
+  readonly warn: (message: string) => void;
 }
 
 /** The length of one long poll. Some proxies end requests that are silent for a minute. */
@@ -97,8 +98,10 @@ const TOKEN_CHECK_MS = 2_000;
 export class Calls {
   readonly transport: Transport;
   readonly reconnectMs: number;
+  readonly warn: CallsOptions['warn'];
 
-  constructor(transport: Transport, { reconnectMs }: CallsOptions) {
+  constructor(transport: Transport, { reconnectMs, warn }: CallsOptions) {
+    this.warn = warn;
     this.transport = transport;
     this.reconnectMs = reconnectMs;
   }

@@ -7,6 +7,7 @@ import type { EventsClient } from './events-client.ts';
 import type { JobsClient, SubmitOptions } from './jobs-client.ts';
 import { mapJobs, type MapOptions } from './map-jobs.ts';
 import type { MappedJob } from './mapping.ts';
+import { StartedWork } from './started-work.ts';
 
 export type GroupRequest = BodyOf<'POST /v1/groups'>;
 
@@ -67,7 +68,7 @@ export class GroupsClient {
   /**
    * Runs a job for each item, in a new group, and yields each item with how its job ended; a failed job is a result
    * too. Items are read while jobs run, at most `ahead` of the results that were taken, so the source may be endless.
-   * Leaving the loop early, an error and the signal cancel the jobs that are not final.
+   * Until a loop begins, the jobs run without that limit. Leaving the loop early, an error and the signal cancel the jobs that are not final.
    * @param toSpec called once for each item, in order
    * @throws ApiError when a job is refused; what `items` or `toSpec` threw; the other errors of this client when no
    * node was reachable for `reconnectMs`
@@ -77,6 +78,11 @@ export class GroupsClient {
     toSpec: (item: Item, index: number) => JobSpec | Promise<JobSpec>,
     options: MapOptions = {},
   ): AsyncGenerator<MappedJob<Item>, void> {
-    return mapJobs({ ...this.#others, groups: this, retryForMs: this.#calls.reconnectMs }, items, toSpec, options);
+    const dependencies = { ...this.#others, groups: this, retryForMs: this.#calls.reconnectMs };
+    const work = (stop: AbortSignal) => {
+      const signal = options.signal === undefined ? stop : AbortSignal.any([options.signal, stop]);
+      return mapJobs(dependencies, items, toSpec, { ...options, signal });
+    };
+    return new StartedWork(work, { name: 'groups.map', warn: this.#calls.warn }).results;
   }
 }

@@ -25,6 +25,7 @@ import { readJson } from '../http/read-body.ts';
 import { refuseUnknownOptions, withoutSharedOptions } from '../http/unknown-options.ts';
 import { execInJob, type ExecOptions, type ExecSession } from '../streams/exec-in-job.ts';
 import { followLogs, type LogChunk, type LogOptions } from '../streams/follow-logs.ts';
+import { StartedWork } from './started-work.ts';
 import { type BatchOptions, submitLines } from './submit-batch.ts';
 
 /** The default `limit` of a search in a log. */
@@ -75,6 +76,8 @@ export interface RanJob {
   readonly stderr: string;
 }
 
+type BatchAnswers = AsyncGenerator<BatchLine, void>;
+
 /** Jobs: each is a command that runs on a machine with enough free resources. */
 export class JobsClient {
   readonly #calls: Calls;
@@ -102,6 +105,8 @@ export class JobsClient {
    * @throws RangeError when it writes more than `maxOutputBytes`
    */
   async run(spec: JobSpec, { maxOutputBytes = MAX_OUTPUT_BYTES, ...options }: RunOptions = {}): Promise<RanJob> {
+    if ('timeoutMs' in options)
+      this.#calls.warn('jobs.run ignores timeoutMs: give the job a timeout, or pass a signal');
     const { id } = await this.submit(spec, options);
     const follow = options.signal === undefined ? {} : { signal: options.signal };
     try {
@@ -122,14 +127,29 @@ export class JobsClient {
     }
   }
 
-  /** Submits any number of jobs; the answers come in order while the jobs are still being sent. */
-  submitAll(specs: AsyncIterable<BatchJobSpec>, options: BatchOptions = {}): AsyncGenerator<BatchLine, void> {
-    return submitLines(this.#calls.transport, toLines(specs), options);
+  /** Like the other form. Awaiting the result waits until all jobs are submitted, and gives the same answers. */
+  submitAll(specs: readonly BatchJobSpec[], options?: BatchOptions): BatchAnswers & PromiseLike<BatchAnswers>;
+  /** Submits any number of jobs, even if nothing iterates. The answers come in order while jobs are still being sent. */
+  submitAll(specs: AsyncIterable<BatchJobSpec>, options?: BatchOptions): BatchAnswers;
+  submitAll(specs: readonly BatchJobSpec[] | AsyncIterable<BatchJobSpec>, options: BatchOptions = {}): BatchAnswers {
+    const work = this.#startBatch(toLines(specs), options);
+    // Returning from an async function awaits too, and must not hang if the source is endless.
+    return Array.isArray(specs) ? work.awaitable() : work.results;
   }
 
   /** The same for specs that are already JSON, one per line. The node checks them. */
   submitLines(lines: AsyncIterable<string>, options: BatchOptions = {}): AsyncGenerator<BatchLine, void> {
-    return submitLines(this.#calls.transport, lines, options);
+    return this.#startBatch(lines, options).results;
+  }
+
+  #startBatch(lines: AsyncIterable<string>, options: BatchOptions): StartedWork<BatchLine> {
+    const { from: _from, ...others } = options;
+    refuseUnknownOptions(others, {});
+    return new StartedWork((stop) => submitLines(this.#calls.transport, lines, options, stop), {
+      name: 'a batch',
+      failureOf: (answer) => ('error' in answer ? `a job was refused: ${answer.error.detail}` : null),
+      warn: this.#calls.warn,
+    });
   }
 
   /** ApiError `notFound` when there is no such job. Final jobs are kept for their `retention`. */
@@ -298,7 +318,7 @@ export class JobsClient {
   }
 }
 
-async function* toLines(specs: AsyncIterable<BatchJobSpec>): AsyncGenerator<string, void> {
+async function* toLines(specs: readonly BatchJobSpec[] | AsyncIterable<BatchJobSpec>): AsyncGenerator<string, void> {
   for await (const spec of specs) yield JSON.stringify(spec);
 }
 

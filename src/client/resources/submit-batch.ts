@@ -8,7 +8,6 @@ import { failureOf } from '../http/network-failure.ts';
 import { randomKey } from '../http/portable.ts';
 import { readChunks } from '../http/read-body.ts';
 import { sleepBeforeRetry, type Transport } from '../http/transport.ts';
-import { refuseUnknownOptions } from '../http/unknown-options.ts';
 
 export interface BatchOptions {
   /**
@@ -33,16 +32,18 @@ const ANSWER_LINE_CHARACTERS = 64 * 1024;
  * Lines whose answers were lost with the connection are sent again, under the same key. When that does not help, the
  * rest of the request is answered with the code `outcomeUnknown`: it may have been accepted. A line is refused that
  * depends, by `ref`, on one that may not have been accepted.
+ * @param stop ends it while it waits for the source
  * @throws ApiError when a node refuses a whole request; UnreachableError; or the signal's reason. Earlier answers stay
  * valid
  */
 export async function* submitLines(
   transport: Transport,
   lines: AsyncIterable<string>,
-  { idempotencyKey: key = randomKey(), from: first = 1, signal, ...others }: BatchOptions = {},
+  { idempotencyKey: key = randomKey(), from: first = 1, signal }: BatchOptions = {},
+  stop?: AbortSignal,
 ): AsyncGenerator<BatchLine, void> {
-  refuseUnknownOptions(others);
   const queue = new LineQueue(lines);
+  stop?.addEventListener('abort', () => queue.stop());
   const names = new BatchNames();
   try {
     for (let from = first; ;) {
@@ -189,6 +190,7 @@ class LineQueue {
    */
   async take(): Promise<readonly string[]> {
     while (this.#lines.length === 0 && this.#state === 'reading') await this.#changed.next();
+    if (this.#state === 'stopped') return [];
     if (this.#lines.length === 0) {
       await this.#reading;
       if (this.#failure !== null) throw this.#failure.error;
@@ -201,6 +203,7 @@ class LineQueue {
   }
 
   stop(): void {
+    if (this.#state === 'stopped') return;
     this.#state = 'stopped';
     this.#changed.notify();
     this.#source.return?.().catch(() => undefined);

@@ -151,6 +151,22 @@ describe('a map over items', () => {
     expect(group.cancelled).toBe(true);
   });
 
+  it('runs all items although nothing iterates, and keeps the results for a later loop', async () => {
+    const group = new FakeGroup();
+    const results = await mapOver(group, LETTERS, { ahead: 2, order: 'items' });
+    await until(() => group.asked.includes('POST /v1/groups/group-1/close'));
+    expect((await Array.fromAsync(results)).map(({ item }) => item)).toEqual(LETTERS);
+  });
+
+  it('cancels its jobs at once when a loop that began late is left', async () => {
+    const group = new FakeGroup();
+    group.endAtOnce = false;
+    const results = await mapOver(group, LETTERS);
+    await until(() => group.ids.size === LETTERS.length);
+    await results.return();
+    expect(group.cancelled).toBe(true);
+  });
+
   it('cancels its jobs when it is aborted, and throws the reason', async () => {
     const group = new FakeGroup();
     group.endAtOnce = false;

@@ -1,0 +1,114 @@
+import { LIMITS } from '../../base/limits.ts';
+
+export interface WorkReports<Result> {
+  /** For warnings, such as `a batch`. */
+  readonly name: string;
+  /** Describes a result that means that work was not done, and returns null for others. */
+  readonly failureOf?: (result: Result) => string | null;
+  readonly warn: (message: string) => void;
+}
+
+/** The work pauses when this many results wait for a reader. A whole batch fits. */
+const UNREAD_RESULTS_MAX = LIMITS.batchJobs;
+
+/**
+ * Runs a generator that submits jobs, which by itself would do nothing until it is iterated. Its results are kept until
+ * a reader arrives. From then on, the reader sets the pace.
+ */
+export class StartedWork<Result> {
+  /** The generator for the reader. */
+  readonly results: AsyncGenerator<Result, void>;
+  readonly #next: () => Promise<IteratorResult<Result, void>>;
+  readonly #reports: WorkReports<Result>;
+  readonly #timer: ReturnType<typeof setTimeout>;
+  readonly #stop = new AbortController();
+  #steps: Promise<IteratorResult<Result, void>>[] = [];
+  #readSteps = 0;
+  #hasReader = false;
+  #hasWarned = false;
+  #isAwaited = false;
+  #advancing: Promise<void> | null = null;
+
+  /** @param work gets a signal on which it must stop waiting, because a generator cannot be ended during a step */
+  constructor(work: (stop: AbortSignal) => AsyncGenerator<Result, void>, reports: WorkReports<Result>) {
+    const generator = work(this.#stop.signal);
+    const end = generator.return.bind(generator);
+    const fail = generator.throw.bind(generator);
+    this.#next = generator.next.bind(generator);
+    this.#reports = reports;
+    // A caller that iterates at once arrives before this timer.
+    this.#timer = setTimeout(() => void this.#finish().catch((error: unknown) => this.#warn(String(error))), 0);
+    this.results = Object.assign(generator, {
+      next: () => this.#read(),
+      return: (value: void | PromiseLike<void>) => {
+        this.#abandon();
+        return end(value);
+      },
+      throw: (error: unknown) => {
+        this.#abandon();
+        return fail(error);
+      },
+    });
+  }
+
+  /** Returns `results` in a form that can also be awaited, which gives `results` once the work has ended. */
+  awaitable(): AsyncGenerator<Result, void> & PromiseLike<AsyncGenerator<Result, void>> {
+    const then: PromiseLike<AsyncGenerator<Result, void>>['then'] = (resolve, reject) => {
+      this.#isAwaited = true;
+      // A promise cannot resolve to an object that has this method.
+      Reflect.deleteProperty(this.results, 'then');
+      return this.#finish()
+        .then(() => this.results)
+        .then(resolve, reject);
+    };
+    // oxlint-disable-next-line unicorn/no-thenable -- An `await` would otherwise return before any job is submitted.
+    return Object.assign(this.results, { then });
+  }
+
+  /** Resolves when the work has ended or a reader has arrived. @throws what the work throws */
+  #finish(): Promise<void> {
+    clearTimeout(this.#timer);
+    return (this.#advancing ??= this.#advance());
+  }
+
+  async #advance(): Promise<void> {
+    while (!this.#hasReader) {
+      if (this.#steps.length > UNREAD_RESULTS_MAX) return this.#warn(`it pauses after ${UNREAD_RESULTS_MAX} results`);
+      const step = this.#next();
+      this.#steps.push(step);
+      const { done, value } = await step;
+      if (done === true) return;
+      const failure = this.#reports.failureOf?.(value) ?? null;
+      if (failure !== null) this.#warn(failure);
+    }
+  }
+
+  #read(): Promise<IteratorResult<Result, void>> {
+    this.#hasReader = true;
+    clearTimeout(this.#timer);
+    const step = this.#steps[this.#readSteps];
+    if (step === undefined) return this.#next();
+    this.#readSteps += 1;
+    if (this.#readSteps === this.#steps.length) this.#steps = [];
+    return step;
+  }
+
+  #abandon(): void {
+    this.#hasReader = true;
+    clearTimeout(this.#timer);
+    this.#steps = [];
+    if (this.#advancing !== null) this.#stop.abort();
+  }
+
+  /** An error is not thrown as an unhandled rejection, because a reader may still arrive and handle it. */
+  #warn(problem: string): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const warnUnlessRead = (): void => {
+      if (!this.#hasReader) this.#reports.warn(`nothing reads the results of ${this.#reports.name}: ${problem}`);
+    };
+    // A caller that awaits the work can begin to read only after its end.
+    const readable = this.#isAwaited ? this.#finish() : Promise.resolve();
+    void readable.catch(() => undefined).then(() => setTimeout(warnUnlessRead, 0));
+  }
+}
