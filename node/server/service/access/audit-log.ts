@@ -16,7 +16,7 @@ import { type AuditFilter, matchesAudit } from '../../../../src/access/audit/fil
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { toAuditView, type AuditEntryView, type AuditPageView } from '../../../../src/api/views/audit-view.ts';
 import { Condition } from '../../../../src/async/wait.ts';
-import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
+import { withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import {
@@ -131,6 +131,7 @@ export class AuditLog {
     const now = this.#ends;
     const position = { ...(after ?? ofEachChain((chain) => now[chain].number)) };
     yield [{ entry: null, id: formatAuditPosition(position) }];
+    let aliveDueAt = performance.now() + this.#times.aliveMs;
     while (!signal.aborted) {
       const changed = this.#changed.next();
       const ends = this.#ends;
@@ -143,11 +144,15 @@ export class AuditLog {
         items = [];
         signal.throwIfAborted();
       }
-      if (items.length > 0) yield items;
-      if (ends !== this.#ends) await nextTurn();
-      else if ((await withTimeout(changed, this.#times.aliveMs, signal)) === TIMED_OUT && !signal.aborted) {
-        yield [{ entry: null, id: formatAuditPosition(position) }];
+      // Entries that the filter omits must not postpone this, or the client would consider the connection dead.
+      const isAliveDue = items.length === 0 && performance.now() >= aliveDueAt;
+      if (isAliveDue) items.push({ entry: null, id: formatAuditPosition(position) });
+      if (items.length > 0) {
+        yield items;
+        aliveDueAt = performance.now() + this.#times.aliveMs;
       }
+      if (ends !== this.#ends) await nextTurn();
+      else await withTimeout(changed, Math.max(0, aliveDueAt - performance.now()), signal);
     }
   }
 

@@ -11,7 +11,7 @@ import {
   toEventView,
 } from '../../../../src/api/views/to-event-view.ts';
 import { Condition } from '../../../../src/async/wait.ts';
-import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
+import { withTimeout } from '../../../../src/async/with-timeout.ts';
 import type { ChangeEvent } from '../../../../src/state/index.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import { KeptEvents } from './kept-events.ts';
@@ -117,17 +117,18 @@ export class EventFeed {
   ): AsyncGenerator<readonly FeedItem[], void> {
     const reader: Reader = { filter, layers, place: after, number: this.#numberAfter(after) };
     yield [{ kind: 'alive', id: formatPosition(after) }];
+    let aliveDueAt = performance.now() + this.#times.aliveMs;
     while (!signal.aborted) {
       const begun = reader.number;
       const items = this.#collect(reader);
-      if (items.length > 0) yield items;
-      if (reader.number > begun || items.length > 0) await nextTurn();
-      else if (
-        (await withTimeout(this.#changed.next(), this.#times.aliveMs, signal)) === TIMED_OUT &&
-        !signal.aborted
-      ) {
-        yield [this.#aliveFor(reader)];
+      // Changes that the filter omits must not postpone this, or the client would consider the connection dead.
+      if (items.length === 0 && performance.now() >= aliveDueAt) items.push(this.#aliveFor(reader));
+      if (items.length > 0) {
+        yield items;
+        aliveDueAt = performance.now() + this.#times.aliveMs;
       }
+      if (reader.number > begun || items.length > 0) await nextTurn();
+      else await withTimeout(this.#changed.next(), Math.max(0, aliveDueAt - performance.now()), signal);
     }
   }
 

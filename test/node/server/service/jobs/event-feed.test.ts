@@ -132,6 +132,15 @@ describe('the feed of events', () => {
     expect(await reader.take(2)).toEqual(['alive 0', 'alive 5']);
   });
 
+  it('sends a keep-alive although events that its filter omits keep arriving', async () => {
+    const feed = new EventFeed(0, FEED_LIMITS, { gatherMs: 0, aliveMs: 200 });
+    const reader = follow(feed, null, { kinds: new Set(['job']) });
+    let index = 0;
+    const changes = setInterval(() => change(feed, (index += 1)), 1);
+    onTestFinished(() => clearInterval(changes));
+    expect(await reader.take(2)).toEqual(['alive 0', expect.stringMatching(/^alive /)]);
+  });
+
   it('yields to the event loop while it skips filtered events', async () => {
     const feed = new EventFeed(0, { ...FEED_LIMITS, scans: 10 }, { ...TIMES, aliveMs: 1000 });
     change(feed, 1, 95);
