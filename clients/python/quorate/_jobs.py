@@ -121,7 +121,10 @@ class Jobs:
         return cast("dict[str, Any]", call(self._transport, "GET", f"/v1/jobs/{segment(id)}/explain"))
 
     def all(self, *, labels: Mapping[str, str] | None = None, **filters: str | Sequence[str]) -> Iterator[Job]:
-        """Yields jobs, newest first. The filters are those of `GET /v1/jobs`, such as `state` and `group`."""
+        """Yields jobs, newest first. The filters are those of `GET /v1/jobs`, such as `group` and `since`.
+
+        `state` can be a list, of which one must match.
+        """
         return pages(self._transport, "/v1/jobs", {**filters, "label": label_filter(labels, filters.get("label"))})
 
     def wait(self, id: str, timeout: float | None = None) -> Job:

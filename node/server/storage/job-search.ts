@@ -35,17 +35,20 @@ export function candidatesOf({ filter, projects, live }: JobSearch, context: Sea
     live.size <= SORTED_JOBS_MAX
       ? { kind: 'listed', ids: [...live.keys(), ...context.unwritten].sort() }
       : { kind: 'keys', prefix: TABLE_PREFIXES.job };
-  const { state } = filter;
-  const isOnlyLive = state !== undefined && !isFinalState(state);
+  const { state: states } = filter;
+  const finalStates = states?.filter(isFinalState) ?? [];
+  const isOnlyLive = states !== undefined && finalStates.length === 0;
+  const includesLive = states === undefined || finalStates.length < states.length;
+  const inFinalStates = finalStates.map((value) => ofProperty({ by: 'finalState', value }));
   /** Returns null if the terms exclude nothing. Only final jobs have terms, so every live job remains a candidate. */
   const withTerms = (finalJobs: IdSet): IdSet | null => {
     if (context.terms === 'incomplete' || isOnlyLive) return null;
-    return state === undefined ? union([liveJobs, finalJobs]) : finalJobs;
+    return includesLive ? union([liveJobs, finalJobs]) : finalJobs;
   };
   const terms = termsOf(filter).map(ofTerm);
   const conditions = [
     ...propertiesOf(filter).map(ofProperty),
-    isOnlyLive ? liveJobs : null,
+    states === undefined ? null : union(includesLive ? [liveJobs, ...inFinalStates] : inFinalStates),
     terms.length === 0 ? null : withTerms(intersection(terms)),
     // The projects come last, so that the cursor of a page does not reveal which jobs of others match the filter.
     filter.project === undefined ? null : inProjects([filter.project], withTerms),
@@ -62,7 +65,7 @@ function ofTerm(term: string): IdSet {
   return { kind: 'keys', prefix: termPrefix(term) };
 }
 
-function propertiesOf({ group, parent, awaitedBy, schedule, label, queue, state }: JobFilter): JobsAmong[] {
+function propertiesOf({ group, parent, awaitedBy, schedule, label, queue }: JobFilter): JobsAmong[] {
   const properties: JobsAmong[] = [];
   if (group !== undefined) properties.push({ by: 'group', value: group });
   if (parent !== undefined) properties.push({ by: 'parent', value: parent });
@@ -70,7 +73,6 @@ function propertiesOf({ group, parent, awaitedBy, schedule, label, queue, state 
   if (schedule !== undefined) properties.push({ by: 'schedule', value: schedule });
   if (label?.[BUILD_LABEL] !== undefined) properties.push({ by: 'invocation', value: label[BUILD_LABEL] });
   if (queue !== undefined && queue !== DEFAULT_NAME) properties.push({ by: 'queue', value: queue });
-  if (state !== undefined && isFinalState(state)) properties.push({ by: 'finalState', value: state });
   return properties;
 }
 

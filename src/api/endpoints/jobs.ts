@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { identifier, shortText } from '../../base/fields.ts';
+import { givenTime, identifier, shortText } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { batchLineSchema } from '../../jobs/batch-line.ts';
 import { checkJobSpec } from '../../jobs/check-spec.ts';
@@ -16,6 +16,7 @@ import {
   pageSchema,
   pageQuery,
   readQuery,
+  several,
   waitQuery,
 } from '../fields/fields.ts';
 import { explanationView } from '../views/explanation-view.ts';
@@ -70,8 +71,10 @@ export const measureCapacity = endpoint({
   },
 });
 
+const moment = givenTime.transform((at) => Date.parse(at)).optional();
+
 const jobQuery = z.strictObject({
-  state: z.enum(JOB_STATES).optional(),
+  state: several(z.enum(JOB_STATES)).optional().describe('May be repeated, and one must match.'),
   queue: identifier.optional(),
   project: identifier.optional(),
   name: shortText.min(1).optional(),
@@ -85,9 +88,9 @@ const jobQuery = z.strictObject({
   search: shortText
     .min(1)
     .optional()
-    .describe(
-      'Words that must all occur in its name, command or id, in upper or lower case. Unlike the other filters, it has no index.',
-    ),
+    .describe('Words that must all occur in its name, command or id, in upper or lower case. It has no index.'),
+  since: moment.describe('Only jobs that were submitted at or after this time. It has no index.'),
+  until: moment.describe('Only jobs that were submitted before this time. It has no index.'),
   ...pageQuery,
   consistency,
 });

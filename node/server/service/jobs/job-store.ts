@@ -68,7 +68,7 @@ export class JobStore {
   /** Newest first. Reads a bounded number of jobs and returns the cursor for the next ones. */
   async list(query: ListQuery): Promise<JobPage> {
     const { filter, cursor } = query;
-    if (filter.state === 'assigned' || filter.state === 'running') {
+    if (filter.state?.every((state) => state === 'assigned' || state === 'running') === true) {
       return readPage(jobsAtRunners(this.#replica.state, cursor), query);
     }
     return await this.#replica.applier.read((store) =>
@@ -132,7 +132,9 @@ function matches(job: Job, { filter, projects }: ListQuery): boolean {
   return (
     (projects === undefined || isAmong(projects, job.plan.project)) &&
     (filter.shortId === undefined || endsId(job.id, filter.shortId)) &&
-    (filter.state === undefined || job.state === filter.state) &&
+    (filter.state === undefined || filter.state.includes(job.state)) &&
+    (filter.since === undefined || job.submittedAt >= filter.since) &&
+    (filter.until === undefined || job.submittedAt < filter.until) &&
     (filter.queue === undefined || job.plan.queue === filter.queue) &&
     (filter.project === undefined || job.plan.project === filter.project) &&
     (filter.group === undefined || job.plan.group === filter.group) &&

@@ -122,7 +122,7 @@ async function expectCompleteLists(store: StateStore): Promise<void> {
     expect(await collect(store.jobsAmong(among, null))).toEqual(jobs.filter((job) => isAmong(job, among)));
   }
   const live = jobs.filter((job) => !isFinal(job));
-  expect(await candidatesFor(store, { state: 'queued' })).toEqual(live);
+  expect(await candidatesFor(store, { state: ['queued'] })).toEqual(live);
   const inDefaultQueue = jobs.filter((job) => !isFinal(job) || job.plan.queue === DEFAULT_NAME);
   expect(await candidatesFor(store, { queue: DEFAULT_NAME })).toEqual(inDefaultQueue);
   expect((await store.firstToExpire(jobs.length + 1)).map(({ id }) => id).toSorted()).toEqual(

@@ -84,7 +84,7 @@ test('a list with any filter has the same jobs as one that reads all jobs', asyn
     },
   };
   const filters = fc.record({
-    state: rarely(...states),
+    state: fc.option(fc.subarray([...states], { minLength: 1 }), { nil: undefined, freq: 2 }),
     project: rarely(...projects),
     queue: rarely('q', 'default'),
     name: rarely(...names),
@@ -117,7 +117,8 @@ describe('among many other final jobs', () => {
     const searches: Search[] = [
       { filter: { label: { tag: 'v1' } } },
       { filter: { label: { tool: 'bazel', tag: 'v1' } } },
-      { filter: { label: { tool: 'bazel' }, state: 'failed' } },
+      { filter: { label: { tool: 'bazel' }, state: ['failed'] } },
+      { filter: { state: ['failed', 'queued', 'lost'] } },
       { filter: { name: 'release' } },
       { filter: { shortId: '00000000' } },
       { filter: { runner: 'old' } },

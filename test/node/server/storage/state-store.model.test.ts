@@ -43,7 +43,7 @@ test(
           expect(await collect(store.jobsAmong(among, null))).toEqual(expected);
         }
         const live = jobsOf(model).filter((job) => !isFinal(job));
-        expect(await candidatesFor(store, { state: 'queued' })).toEqual(live);
+        expect(await candidatesFor(store, { state: ['queued'] })).toEqual(live);
         expect(await store.countFinal()).toBe(keptOf(model).length);
         for (const [, record] of model) expect(await store.get(record.table, record.key)).toEqual(record.value);
         const ids = (await collect(store.jobs(null))).map(({ id }) => id);

@@ -198,13 +198,20 @@ describe('reading jobs', () => {
     const { ask, core } = await serve();
     core.addJob();
     const query =
-      'state=queued&queue=q&project=p&name=n&label=a=1&label=b=x%3Dy&limit=5&cursor=00000000-0000-7000-8000-0000000000ff&consistency=stale';
+      'state=queued&state=failed&since=1970-01-01T00:00:01Z&queue=q&project=p&name=n&label=a=1&label=b=x%3Dy&limit=5&cursor=00000000-0000-7000-8000-0000000000ff&consistency=stale';
     const page = (await ask('GET', `/v1/jobs?${query}`)).json<Page<JobView>>();
     expect(page.items).toHaveLength(1);
     expect(page.nextCursor).toBe('next');
     expect(core.called('jobs.list')[0]).toEqual([
       {
-        filter: { state: 'queued', queue: 'q', project: 'p', name: 'n', label: { a: '1', b: 'x=y' } },
+        filter: {
+          state: ['queued', 'failed'],
+          since: 1000,
+          queue: 'q',
+          project: 'p',
+          name: 'n',
+          label: { a: '1', b: 'x=y' },
+        },
         limit: 5,
         cursor: '00000000-0000-7000-8000-0000000000ff',
       },

@@ -70,10 +70,11 @@ describe('JobStore', () => {
     const store = new JobStore({ state: replica.state } as unknown as Replica);
     const listed = async (filter: JobFilter, cursor: string | null, limit = 10) =>
       (await store.list({ filter, limit, cursor })).jobs.map(({ id }) => id);
-    expect(await listed({ state: 'running' }, null)).toEqual([5, 4, 3, 1].map(jobId));
-    expect(await listed({ state: 'assigned' }, null)).toEqual([jobId(2)]);
-    expect(await listed({ state: 'running', project: 'p' }, null, 2)).toEqual([5, 3].map(jobId));
-    expect(await listed({ state: 'running', project: 'p' }, jobId(3))).toEqual([jobId(1)]);
+    expect(await listed({ state: ['running'] }, null)).toEqual([5, 4, 3, 1].map(jobId));
+    expect(await listed({ state: ['assigned'] }, null)).toEqual([jobId(2)]);
+    expect(await listed({ state: ['assigned', 'running'] }, null)).toEqual([5, 4, 3, 2, 1].map(jobId));
+    expect(await listed({ state: ['running'], project: 'p' }, null, 2)).toEqual([5, 3].map(jobId));
+    expect(await listed({ state: ['running'], project: 'p' }, jobId(3))).toEqual([jobId(1)]);
   });
 
   it('reads only one page of running jobs', async () => {
@@ -81,7 +82,7 @@ describe('JobStore', () => {
     const read = vi.spyOn(jobs, 'get');
     const state = { allocations: new Map([['r', { jobs: new Set(jobs.keys()) }]]), jobs };
     const store = new JobStore({ state } as unknown as Replica);
-    const page = await store.list({ filter: { state: 'running' }, limit: 3, cursor: jobId(50) });
+    const page = await store.list({ filter: { state: ['running'] }, limit: 3, cursor: jobId(50) });
     expect(page.jobs.map(({ id }) => id)).toEqual([49, 48, 47].map(jobId));
     expect(read).toHaveBeenCalledTimes(3);
   });
@@ -99,6 +100,12 @@ describe('JobStore', () => {
       { ...jobWith(1, ''), spec: { command: ['npm', 'test', 'unit'] } },
     ]);
     expect((await store.list({ ...ALL, filter: { search } })).jobs.map(({ id }) => id)).toEqual(found.map(jobId));
+  });
+
+  it('filters by the time of submission, which includes `since` and excludes `until`', async () => {
+    const store = storeOf([4, 3, 2, 1].map((n) => ({ ...jobWith(n, ''), submittedAt: n * 1000 })));
+    const { jobs } = await store.list({ ...ALL, filter: { since: 2000, until: 4000 } });
+    expect(jobs.map(({ id }) => id)).toEqual([3, 2].map(jobId));
   });
 
   it('ends a search through long commands early', async () => {
