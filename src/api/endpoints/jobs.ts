@@ -4,9 +4,10 @@ import { LIMITS } from '../../base/limits.ts';
 import { batchLineSchema } from '../../jobs/batch-line.ts';
 import { checkJobSpec } from '../../jobs/check-spec.ts';
 import { JOB_STATES } from '../../jobs/job.ts';
-import { jobSpecSchema } from '../../jobs/spec.ts';
+import { jobSpecSchema, labelsSchema } from '../../jobs/spec.ts';
 import {
   consistency,
+  count,
   groupId,
   jobId,
   jobParams,
@@ -155,6 +156,11 @@ export const explainJob = endpoint({
   responses: { 200: { description: 'The explanation.', schema: explanationView } },
 });
 
+const cancelMode = z
+  .enum(['any', 'queued'])
+  .default('any')
+  .describe('`queued`: cancel the job only if it is still waiting or queued.');
+
 export const cancelJob = endpoint({
   method: 'POST',
   path: '/v1/jobs/:id/cancel',
@@ -162,13 +168,35 @@ export const cancelJob = endpoint({
   own: 'job',
   summary: 'Cancel a job',
   params: jobParams,
-  query: z.strictObject({
-    mode: z
-      .enum(['any', 'queued'])
-      .default('any')
-      .describe('`queued`: cancel the job only if it is still waiting or queued.'),
-  }),
+  query: z.strictObject({ mode: cancelMode }),
   responses: job,
+});
+
+export const cancelJobs = endpoint({
+  method: 'POST',
+  path: '/v1/jobs/cancel',
+  scope: 'jobs:write',
+  own: 'handler',
+  project: 'each',
+  summary: 'Cancel all unfinished jobs that have some labels',
+  body: jsonBody(
+    z.strictObject({
+      labels: labelsSchema
+        .refine((labels) => Object.keys(labels).length > 0, 'must have at least one label')
+        .describe('At least one. A job must have all of them.'),
+      project: identifier.optional().describe('Default: every project in which the token may cancel jobs.'),
+      mode: cancelMode,
+    }),
+    { types: 'orUntyped' },
+  ),
+  responses: {
+    200: {
+      description: 'The jobs are cancelled. Those that run become final later.',
+      schema: z.object({
+        cancelled: count.describe('The number of jobs, including those that were already stopping.'),
+      }),
+    },
+  },
 });
 
 export const retryJob = endpoint({

@@ -2,6 +2,7 @@ import type { Identity } from '../../../../src/access/auth.ts';
 import { renewGroup, submitToGroup, waitForGroup } from '../../../../src/api/endpoints/groups.ts';
 import {
   cancelJob,
+  cancelJobs,
   deleteJob,
   explainJob,
   getJob,
@@ -56,6 +57,14 @@ export function jobRoutes(core: Core): readonly Route[] {
     handle(cancelJob, async ({ params, query, identity }) =>
       json(await core.jobs.cancel(identity, params.id, query.mode)),
     ),
+    handle(cancelJobs, async ({ body: { labels, project, mode }, identity, signal }) => {
+      // The token of a job may cancel only the children of that job.
+      const parent = identity.principal.job?.id;
+      const filter = { label: labels, project, parent };
+      const acting = await core.jobTokenAccess.identityFor(identity, ownPart(filter));
+      const search = { filter, ...grantedProjects(acting, 'jobs:write') };
+      return json({ cancelled: await core.jobs.cancelAll(acting, search, mode, signal()) });
+    }),
     handle(retryJob, async ({ params, identity }) => json(await core.jobs.retry(identity, params.id))),
     handle(deleteJob, async ({ params, identity }) => {
       await core.jobs.delete(identity, params.id);

@@ -6,6 +6,7 @@ import type { ExplanationView, JobView, Page } from '../../../../src/api/views/v
 import { Rejection } from '../../../../src/base/errors.ts';
 import { levelHas } from '../../../../src/base/features.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { type FinalJob, isFinal, type Job, type JobState } from '../../../../src/jobs/job.ts';
 import { type DependencyOutcome, purgedJob } from '../../../../src/state/member.ts';
 import type { Command } from '../../../../src/state/index.ts';
@@ -19,6 +20,11 @@ import type { JobWatch } from './job-watch.ts';
 
 /** How often a command is proposed again because other jobs were purged while its job was read. */
 const PURGE_CONFLICTS = 10;
+
+const CANCELLED_STATES: Readonly<Record<'any' | 'queued', readonly JobState[]>> = {
+  any: ['waiting', 'queued', 'assigned', 'running'],
+  queued: ['waiting', 'queued'],
+};
 
 /** A job as returned to callers that wait for its changes. */
 export interface FollowedJob extends JobView {
@@ -125,6 +131,42 @@ export class JobService {
     if (isFinal(job) && !hasChildren) throw new Rejection('alreadyFinal', `the job has already ended (${job.state})`);
     throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'cancel', job: id, mode }]));
     return toJobView(await this.#jobs.get(id));
+  }
+
+  /**
+   * Cancels the unfinished jobs that match, one page at a time, and returns their number. The newest come first, so
+   * that they do not start on the resources of older ones. After a failure, the caller can repeat the request.
+   */
+  async cancelAll(
+    { principal }: Identity,
+    search: Pick<ListQuery, 'filter' | 'projects'>,
+    mode: 'any' | 'queued',
+    signal: AbortSignal,
+  ): Promise<number> {
+    await this.#replica.barrier();
+    const query = {
+      ...search,
+      filter: { ...search.filter, state: [...CANCELLED_STATES[mode]] },
+      limit: LIMITS.listMax,
+    };
+    let cancelled = 0;
+    let cursor: string | null = null;
+    do {
+      signal.throwIfAborted();
+      const { jobs, nextCursor } = await this.#jobs.list({ ...query, cursor });
+      cursor = nextCursor;
+      if (jobs.length === 0) continue;
+      const commands = jobs.map(({ id }): Command => ({ kind: 'cancel', job: id, mode }));
+      const results = await this.#replica.propose(principal, commands);
+      // A job that has ended or started since it was read is refused, which is not a failure of this request.
+      const stillMatches = (job: Job | undefined): boolean => {
+        const now = job && this.#replica.state.jobs.get(job.id);
+        return now !== undefined && CANCELLED_STATES[mode].includes(now.state);
+      };
+      throwIfRefused(results.filter((_, at) => stillMatches(jobs[at])));
+      cancelled += results.filter(({ ok }) => ok).length;
+    } while (cursor !== null);
+    return cancelled;
   }
 
   /**

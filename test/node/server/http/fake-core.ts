@@ -192,6 +192,10 @@ export class FakeCore implements Core {
       if (job.finalAt !== null) throw new Rejection('alreadyFinal', 'the job is final');
       return { ...job, state: 'cancelled', finalAt: NOW };
     },
+    cancelAll: async (who: Identity, search: Pick<ListQuery, 'filter' | 'projects'>, mode: string) => {
+      this.calls.push({ method: 'jobs.cancelAll', arguments: [who, search, mode] });
+      return 0;
+    },
     delete: async (who: Identity, id: JobId): Promise<void> => {
       this.calls.push({ method: 'jobs.delete', arguments: [who, id] });
       await this.jobs.get(id, 'stale');

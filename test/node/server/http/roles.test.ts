@@ -65,6 +65,7 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
     headers: { 'content-type': 'application/x-ndjson' },
     body: JSON.stringify({ command: ['true'], project }),
   }),
+  'POST /v1/jobs/cancel': () => ({ json: { labels: { tool: 'none' } } }),
   'POST /v1/groups': (project) => ({ json: { project } }),
   'POST /v1/groups/:id/jobs': (project) => ({ json: { command: ['true'], project } }),
   'POST /v1/pipelines': (project) => ({ json: { project, record: `sha256:${HASH}` } }),

@@ -176,6 +176,7 @@ describe('the description of the API', () => {
       'POST /v1/identity-tokens',
       'POST /v1/jobs',
       'POST /v1/jobs/batch',
+      'POST /v1/jobs/cancel',
       'POST /v1/jobs/{id}/cancel',
       'POST /v1/jobs/{id}/retry',
       'POST /v1/names',

@@ -301,6 +301,19 @@ function waitForAbort(core: FakeCore): { readonly started: Promise<void>; readon
 }
 
 describe('cancelling and retrying', () => {
+  it.each([
+    [{}],
+    [{ labels: {} }],
+    [{ label: { tool: 'mine' } }],
+    [{ labels: { tool: 'mine' }, projet: 'a' }],
+    [{ labels: { tool: null } }],
+    [JSON.parse('{"labels":{"__proto__":"a"}}') as object],
+  ])('cancels nothing for the filter %j', async (json) => {
+    const { ask, core } = await serve();
+    expect((await ask('POST', '/v1/jobs/cancel', { json })).status).toBe(400);
+    expect(core.called('jobs.cancelAll')).toEqual([]);
+  });
+
   it('cancels in any state, or only what is queued', async () => {
     const { ask, core } = await serve();
     const { id } = core.addJob();
