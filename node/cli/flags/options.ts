@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import { defineFlags, type FlagValues } from './define-flags.ts';
+import { defineFlags, flagGroup, type FlagValues } from './define-flags.ts';
 
 export const JSON_FLAG = defineFlags({ '--json': 'print the output as JSON' });
 
@@ -15,26 +15,37 @@ export const QUIET_FLAG = defineFlags({ '-q, --quiet': 'do not show progress' })
 
 export type QuietOption = FlagValues<typeof QUIET_FLAG>;
 
-/** The flags that describe a job, except its name, for commands in which `--name` would be ambiguous. */
-export const UNNAMED_SPEC_FLAGS = defineFlags({
+const NAMES_HEADING = 'Names and groups:';
+
+const NAME_FLAGS = flagGroup(NAMES_HEADING, {
   '--project <NAME>': 'project of the job',
   '--queue <NAME>': 'queue of the job',
   '--label <K=V>': { help: 'add a label', repeatable: true },
+  '--group <ID>': 'add the job to this group',
+});
+
+const ENVIRONMENT_FLAGS = flagGroup('Environment:', {
   '--env <K=V>': { help: 'set an environment variable; K alone passes on its current value', repeatable: true },
   '--secret <NAME>': { help: 'expose a secret of the project as an environment variable', repeatable: true },
+  '--workdir <PATH>': "working directory, relative to the job's work folder",
+  '--stdin <FILE>': "text file for the job's standard input; read from standard input if FILE is -",
   '--access <MODE>': {
     help: 'rights of the job\'s token; "project" also allows uploads, test runs and pipelines (default: own)',
     choices: ['own', 'project'],
   },
   '--command-line': "append the node's quorate command to the PATH of the job",
+});
+
+const ISOLATION_FLAGS = flagGroup('Isolation:', {
   '--image <NAME>': "run in a container of this image, e.g. debian:12; COMMAND defaults to the image's command",
   '--isolation <MODE>': { help: 'run as a plain process or in a sandbox', choices: ['process', 'sandbox'] },
   '--network <MODE>': {
     help: 'network access from a sandbox or container; "none" reaches only this cluster',
     choices: ['outgoing', 'none'],
   },
-  '--workdir <PATH>': "working directory, relative to the job's work folder",
-  '--stdin <FILE>': "text file for the job's standard input; read from standard input if FILE is -",
+});
+
+const RESOURCE_FLAGS = flagGroup('Resources:', {
   '--cpu <N>': { help: 'CPUs to request, e.g. 2 or 0.5', parse: decimal },
   '--memory <SIZE>': 'memory to request, e.g. 512MiB or 2G',
   '--gpu <N>': { help: 'GPUs to request', parse: wholeNumber },
@@ -43,29 +54,47 @@ export const UNNAMED_SPEC_FLAGS = defineFlags({
   '--max-cpu <N>': { help: 'CPU limit, which applies even if other CPUs are idle', parse: decimal },
   '--max-processes <N>': { help: 'maximum number of processes and threads', parse: atLeastOne },
   '--constraint <TEXT>': { help: 'run only on matching machines, e.g. "os == linux"', repeatable: true },
+});
+
+const SCHEDULING_FLAGS = flagGroup('Scheduling:', {
   '--priority <N>': { help: 'from 0 to 100; higher priorities start first', parse: wholeNumber },
-  '--timeout <DURATION>': 'maximum run time of an attempt, e.g. 10m',
-  '--idle-timeout <DURATION>': 'maximum time that an attempt may produce no output, e.g. 5m',
-  '--cancel-grace-period <DURATION>': 'time between TERM and KILL when the job is cancelled (default: 5s)',
-  '--queue-timeout <DURATION>': 'maximum time that the job may wait to start',
-  '--retention <DURATION>': 'how long the job is kept after it has ended, e.g. 7d',
   '--not-before <TIME>': 'earliest start time, e.g. 2030-01-31T08:00:00Z',
-  '--retry <N>': {
-    help: 'number of retries after a failure; "never" also disables retries after the loss of a machine',
-    parse: retryCount,
-  },
   '--after <ID>': { help: 'start after this job has succeeded; or use ID:failed or ID:finished', repeatable: true },
-  '--group <ID>': 'add the job to this group',
   '--resource-group <NAME>': 'run only one job of this resource group at a time',
   '--refuse-infeasible': 'reject the job if no runner of the cluster could ever run it',
 });
 
-export const SPEC_FLAGS = defineFlags({ '--name <NAME>': 'display name', ...UNNAMED_SPEC_FLAGS });
+const TIME_FLAGS = flagGroup('Timeouts and retries:', {
+  '--timeout <DURATION>': 'maximum run time of an attempt, e.g. 10m',
+  '--idle-timeout <DURATION>': 'maximum time that an attempt may produce no output, e.g. 5m',
+  '--queue-timeout <DURATION>': 'maximum time that the job may wait to start',
+  '--cancel-grace-period <DURATION>': 'time between TERM and KILL when the job is cancelled (default: 5s)',
+  '--retry <N>': {
+    help: 'number of retries after a failure; "never" also disables retries after the loss of a machine',
+    parse: retryCount,
+  },
+  '--retention <DURATION>': 'how long the job is kept after it has ended, e.g. 7d',
+});
+
+/** The flags that describe a job, except its name, for commands in which `--name` would be ambiguous. */
+export const UNNAMED_SPEC_FLAGS = defineFlags({
+  ...NAME_FLAGS,
+  ...ENVIRONMENT_FLAGS,
+  ...ISOLATION_FLAGS,
+  ...RESOURCE_FLAGS,
+  ...SCHEDULING_FLAGS,
+  ...TIME_FLAGS,
+});
+
+export const SPEC_FLAGS = defineFlags({
+  ...flagGroup(NAMES_HEADING, { '--name <NAME>': 'display name' }),
+  ...UNNAMED_SPEC_FLAGS,
+});
 
 export type SpecOptions = FlagValues<typeof SPEC_FLAGS>;
 
 /** The inputs, outputs and caches of a job. */
-export const FILE_FLAGS = defineFlags({
+export const FILE_FLAGS = flagGroup('Files:', {
   '--input <DIR>': "copy this folder's files into the job's work folder; only missing files are uploaded",
   '--git-ignore': 'with --input: skip the files that git ignores',
   '--outputs-of <ID>': { help: "use this job's outputs as inputs; ID:PATH places them at PATH", repeatable: true },
