@@ -36,6 +36,8 @@ export const FEATURES = {
   localLogRetention: 4,
   /** Members and workers resume a command in a running job instead of starting it again. */
   resumableExec: 4,
+  /** An attempt keeps the names of its runner and pool. */
+  runnerNamesInAttempts: 5,
   /** Members and workers connect clients to the ports of running jobs. */
   portForwarding: 5,
   /** A group can have a lease, whose expiry cancels it. */

@@ -46,7 +46,13 @@ export interface Placement {
   readonly incarnation: Incarnation;
 }
 
-interface AttemptBase {
+/** The names of a runner when it got an attempt. They outlast its record. Absent: it has none, or the level was below 5. */
+export interface RunnerNames {
+  readonly runnerName?: string;
+  readonly pool?: string;
+}
+
+interface AttemptBase extends RunnerNames {
   /** Counts from 1 within the job. */
   readonly attempt: number;
   readonly runner: NodeId;

@@ -18,6 +18,7 @@ import {
   type Outputs,
   type Placement,
   type QueuedJob,
+  type RunnerNames,
   type ScheduleOrigin,
   type Shared,
   type UnfinishedJob,
@@ -107,11 +108,17 @@ export function attemptOf(job: Job): number {
   return job.past.length + 1;
 }
 
-/** @param takesOverFrom the job whose resources it takes over when that one ends; null: it gets resources of its own now */
+interface Assignment {
+  readonly placement: Placement;
+  /** The job whose resources it takes over when that one ends. Null: it gets resources of its own now. */
+  readonly takesOverFrom: JobId | null;
+  readonly names?: RunnerNames;
+}
+
 export function assignJob(
   job: Job,
   attempt: number,
-  { placement, takesOverFrom }: { readonly placement: Placement; readonly takesOverFrom: JobId | null },
+  { placement, takesOverFrom, names }: Assignment,
   now: Moment,
 ): LiveJob | Refusal {
   if (job.state === 'assigned' || job.state === 'running') {
@@ -122,7 +129,7 @@ export function assignJob(
   if (job.state !== 'queued') return refuse('wrongState', `the job is ${job.state}, not queued`);
   if (attempt !== attemptOf(job)) return refuse('staleAttempt', `attempt ${attemptOf(job)} is next, not ${attempt}`);
   const { runner, incarnation } = placement;
-  const place = { attempt, runner, incarnation, assignedAt: now.at, state: 'assigned' } as const;
+  const place = { attempt, runner, incarnation, assignedAt: now.at, state: 'assigned', ...names } as const;
   const current: LiveAttempt =
     takesOverFrom === null ? place : { ...place, takesOverFrom: { job: takesOverFrom, queuedAt: job.queuedAt } };
   return { ...baseOf(job, now), state: 'assigned', current, cancel: null };
@@ -385,8 +392,9 @@ function baseOf(job: Job, now: Moment) {
   };
 }
 
-function placeOf({ attempt, runner, incarnation, assignedAt, via }: LiveAttempt) {
-  return { attempt, runner, incarnation, assignedAt, ...(via && { via }) };
+function placeOf({ attempt, runner, incarnation, assignedAt, via, runnerName, pool }: LiveAttempt) {
+  const names = { ...(runnerName && { runnerName }), ...(pool && { pool }) };
+  return { attempt, runner, incarnation, assignedAt, ...(via && { via }), ...names };
 }
 
 function startedAtOf(current: LiveAttempt): Timestamp | null {

@@ -2,7 +2,14 @@ import { z } from 'zod';
 import { unreachable } from '../../base/errors.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { largeSpecSchema } from '../../jobs/check-spec.ts';
-import { type EndedAttempt, type Job, JOB_STATES, type LiveAttempt, type Wait } from '../../jobs/job.ts';
+import {
+  type EndedAttempt,
+  type Job,
+  JOB_STATES,
+  type LiveAttempt,
+  type RunnerNames,
+  type Wait,
+} from '../../jobs/job.ts';
 import { time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 
@@ -21,6 +28,10 @@ const usage = z.object({
 export const attemptView = z.object({
   attempt: z.int(),
   runner: z.string(),
+  runnerName: z
+    .exactOptional(z.string())
+    .describe('The name of its machine, which is kept after the machine is gone. Absent: unknown.'),
+  pool: z.exactOptional(z.string()).describe('The label `pool` of its machine. Absent: none, or unknown.'),
   state: z.enum(['assigned', 'running', 'succeeded', 'failed', 'timedOut', 'cancelled', 'lost', 'preempted']),
   assignedAt: time,
   startedAt: time.nullable(),
@@ -125,10 +136,15 @@ export function toWaitView(wait: Wait): WaitView {
   }
 }
 
+function namesOf({ runnerName, pool }: RunnerNames): RunnerNames {
+  return { ...(runnerName && { runnerName }), ...(pool && { pool }) };
+}
+
 function liveView(attempt: LiveAttempt): AttemptView {
   return {
     attempt: attempt.attempt,
     runner: attempt.runner,
+    ...namesOf(attempt),
     state: attempt.state,
     assignedAt: toTime(attempt.assignedAt),
     startedAt: attempt.state === 'running' ? toTime(attempt.startedAt) : null,
@@ -146,6 +162,7 @@ function endedView(attempt: EndedAttempt): AttemptView {
   return {
     attempt: attempt.attempt,
     runner: attempt.runner,
+    ...namesOf(attempt),
     state: attempt.outcome,
     assignedAt: toTime(attempt.assignedAt),
     startedAt: attempt.startedAt === null ? null : toTime(attempt.startedAt),

@@ -128,6 +128,8 @@ export const isAttemptEnd = shape(END_FIELDS);
 const isEndedAttempt = shape({
   attempt: isPositive,
   runner: isNodeId,
+  runnerName: optional(isString),
+  pool: optional(isString),
   incarnation: isIncarnation,
   assignedAt: isTime,
   startedAt: orNull(isTime),

@@ -10,9 +10,21 @@ import {
 } from '../../base/checks.ts';
 import { levelHas } from '../../base/features.ts';
 import type { JobId } from '../../base/ids.ts';
+import { runnerName } from '../../base/object-names.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import type { AttemptEnd, Job, LiveJob, Outputs, Placement, QueuedJob, UnfinishedJob, Usage } from '../../jobs/job.ts';
+import type {
+  AttemptEnd,
+  Job,
+  LiveJob,
+  Outputs,
+  Placement,
+  QueuedJob,
+  RunnerNames,
+  UnfinishedJob,
+  Usage,
+} from '../../jobs/job.ts';
 import { assignJob, endJob, handBackJob, startJob } from '../../jobs/lifecycle.ts';
+import { POOL_LABEL } from '../../matching/worker.ts';
 import { isAttemptEnd, isOutputs, isPlacement } from '../admission/field-checks.ts';
 import { asHost, checkLoan, hostsOf } from '../placement/lending.ts';
 import { checkPlacement, checkSuccession, currentAllocation, refuseAtWorker } from '../placement/placement.ts';
@@ -49,7 +61,8 @@ export const assign = defineLogCommand({
     const job = findJob(changes, command.job);
     if (!isJob(job)) return job;
     const { placement, takesOverFrom = null, borrowsAt } = command;
-    const next = assignJob(job, command.attempt, { placement, takesOverFrom }, changes.now);
+    const names = runnerNamesAt(changes.state, placement);
+    const next = assignJob(job, command.attempt, { placement, takesOverFrom, names }, changes.now);
     if (!isJob(next)) return next;
     if (job.state !== 'queued') return answerRepeatedAssignment(changes.state, placement);
     if (borrowsAt !== undefined) return assignOnLoan(changes, job, next, borrowsAt);
@@ -121,6 +134,15 @@ export type EndedCommand = CommandOf<typeof ended>;
 
 export function findJob({ state }: ChangeSet, id: JobId): UnfinishedJob | Refusal {
   return state.jobs.get(id) ?? refuse('alreadyFinal', 'the job has already ended, or does not exist');
+}
+
+/** What a new attempt keeps of the record of its runner, which is removed with the machine. */
+export function runnerNamesAt(state: ClusterState, { runner }: Placement): RunnerNames {
+  const record = state.runners.get(runner);
+  if (record === undefined || !clusterHas(state, 'runnerNamesInAttempts')) return {};
+  const name = runnerName(record);
+  const pool = record.labels[POOL_LABEL];
+  return { ...(name && { runnerName: name }), ...(pool && { pool }) };
 }
 
 /** @param next what the step returned for `before` */

@@ -38,7 +38,7 @@ import { clusterHas } from '../tables/cluster-level.ts';
 import { hooksOf, ownerOfGroup } from '../tables/layer-hooks.ts';
 import { withoutPastRestarts } from '../tables/restarting-workers.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { isJob } from './attempts.ts';
+import { isJob, runnerNamesAt } from './attempts.ts';
 import { type CommandOf, defineLogCommand, keptBySpec } from './definition.ts';
 import { joinShared, repeatedShare } from './shared-jobs.ts';
 
@@ -157,7 +157,7 @@ function meetDependencies(job: Job, outcomes: ReadonlyMap<JobId, FinalState>, no
 function placeAtOnce({ state, now }: ChangeSet, job: Job, placement: Placement | null): Job {
   if (job.state !== 'queued' || placement === null || !nothingWaitsAhead(state, job.plan)) return job;
   if (checkPlacement(state, job, placement) !== null) return job;
-  const placed = assignJob(job, 1, { placement, takesOverFrom: null }, now);
+  const placed = assignJob(job, 1, { placement, takesOverFrom: null, names: runnerNamesAt(state, placement) }, now);
   return isJob(placed) ? placed : job;
 }
 

@@ -30,6 +30,8 @@ function describeJob(job: JobView, now: number, columns: number | null): string 
     ['command', formatCommand(spec.command)],
     ['project', job.project],
     ['queue', job.queue],
+    ['machine', job.attempts.at(-1)?.runnerName ?? null],
+    ['pool', job.attempts.at(-1)?.pool ?? null],
     ['group', columns === null || job.group === null ? job.group : shortId(job.group)],
     ['schedule', job.schedule === null ? null : `${job.schedule.name}, ${job.schedule.due ?? 'triggered manually'}`],
     ['labels', spec.labels === undefined ? null : formatLabels(spec.labels)],
