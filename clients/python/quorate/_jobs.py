@@ -9,13 +9,15 @@ from http.client import HTTPResponse
 from typing import Any, Literal, NamedTuple, cast
 
 from . import _streams
-from ._calls import call, key_or_random, label_filter, pages, poll
+from ._calls import call, key_or_random, label_filter, pages, poll, read_json
 from ._errors import RETRYABLE_STATUSES, ApiError, ProtocolError, QuorateError
 from ._transport import Request, Transport, json_bytes, parse_object, pause, segment
 from .types import BatchJobSpec, BatchLine, Group, GroupSpec, Job, JobSpec
 
 FINAL_STATES = ("succeeded", "failed", "timedOut", "cancelled", "lost", "expired")
 BATCH_JOBS = 500
+# How long a node may take to cancel a long queue.
+CANCEL_ALL_SECONDS = 600
 MAX_OUTPUT_BYTES = 16 * 1024 * 1024
 
 
@@ -139,6 +141,15 @@ class Jobs:
         """
         path = f"/v1/jobs/{segment(id)}/cancel"
         return cast(Job, call(self._transport, "POST", path, query={"mode": mode}, repeatable=True))
+
+    def cancel_all(
+        self, *, labels: Mapping[str, str], project: str | None = None, mode: Literal["any", "queued"] = "any"
+    ) -> int:
+        """Cancels the unfinished jobs that have all these labels, at least one. Returns their number."""
+        body = json_bytes({"labels": dict(labels), "mode": mode, **({} if project is None else {"project": project})})
+        headers = {"content-type": "application/json"}
+        request = Request("POST", "/v1/jobs/cancel", {}, headers, lambda: body, waits=CANCEL_ALL_SECONDS)
+        return cast(int, self._transport.send(request, read_json)["cancelled"])
 
     def retry(self, id: str) -> Job:
         """Gives a job that ended without success another attempt."""

@@ -56,6 +56,13 @@ def test_stays_with_the_address_that_responds(node: FakeNode, dead_url: str) -> 
     assert client.url == node.url
 
 
+def test_cancels_by_label(node: FakeNode) -> None:
+    node.responses = [response({"cancelled": 2})]
+    assert Client(node.url).jobs.cancel_all(labels={"tool": "mine"}, project="a") == 2
+    assert node.received[0].path == "/v1/jobs/cancel"
+    assert json.loads(node.received[0].body) == {"labels": {"tool": "mine"}, "project": "a", "mode": "any"}
+
+
 def test_names_the_reason_for_each_address(dead_url: str) -> None:
     with pytest.raises(UnreachableError, match=rf"{dead_url} \(Connection refused\)"):
         Client(dead_url, timeouts=NO_WAITING).jobs.get("a")
