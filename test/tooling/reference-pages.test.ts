@@ -12,6 +12,7 @@ import { gitlabJobsPage } from './reference-pages/gitlab-jobs-page.ts';
 import { limitsPage } from './reference-pages/limits-page.ts';
 import { metricsPage, registeredMetrics } from './reference-pages/metrics-page.ts';
 import { pythonTypes } from './reference-pages/python-types.ts';
+import { javaScriptTables, pythonTables } from './reference-pages/signatures.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const read = (path: string): Promise<string> => readFile(join(ROOT, path), 'utf8');
@@ -19,11 +20,13 @@ const read = (path: string): Promise<string> => readFile(join(ROOT, path), 'utf8
 /** `scripts/reference-pages` runs this file with `--update`, which writes the pages. */
 it.each([
   ['api.md', async () => withTables(await read('docs/reference/api.md'), apiTables())],
+  ['client.md', async () => withTables(await read('docs/reference/client.md'), javaScriptTables())],
   ['command-line.md', async () => withTables(await read('docs/reference/command-line.md'), commandLineTables())],
   ['errors.md', errorsPage],
   ['gitlab-jobs.md', gitlabJobsPage],
   ['limits.md', async () => limitsPage(await read('src/base/limits.ts'))],
   ['metrics.md', metricsPage],
+  ['python.md', async () => withTables(await read('docs/reference/python.md'), pythonTables())],
 ])('docs/%s is up to date; otherwise run scripts/reference-pages', async (name, makePage) => {
   const path = join(ROOT, 'docs/reference', name);
   const { code } = await format(path, await makePage(), FORMAT);
