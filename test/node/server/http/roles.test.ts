@@ -155,6 +155,8 @@ function isForAnyProject(route: Route): boolean {
 function isAllowed(route: Route, role: string, project: Project): boolean {
   const { scope, own, project: rule } = route;
   if (scope === 'public' || scope === 'anyToken') return true;
+  // The request names no project, and reaches only the children of the job.
+  if (role === 'job' && nameOf(route) === 'POST /v1/jobs/cancel') return true;
   if (role === 'job') return own !== undefined && own !== 'project' && hasScope(role, scope, project);
   if (role === 'projectJob' && own === undefined) return false;
   // A job cancels only its own test runs.

@@ -226,7 +226,7 @@ describe('reading jobs', () => {
   });
 
   it.each([
-    ['state=done', 'invalidRequest', 'state'],
+    ['state=done', 'invalidRequest', 'state[0]'],
     ['limit=0', 'invalidRequest', 'limit'],
     ['limit=1001', 'invalidRequest', 'limit'],
     ['limit=many', 'invalidRequest', 'limit'],
