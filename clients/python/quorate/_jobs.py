@@ -4,13 +4,14 @@ import base64
 import itertools
 import time
 from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
-from contextlib import closing, suppress
+from contextlib import AbstractContextManager, closing, suppress
 from http.client import HTTPResponse
 from typing import Any, Literal, NamedTuple, cast
 
 from . import _streams
 from ._calls import call, key_or_random, label_filter, pages, poll, read_json
 from ._errors import RETRYABLE_STATUSES, ApiError, ProtocolError, QuorateError
+from ._lease import keep_lease
 from ._transport import Request, Transport, json_bytes, parse_object, pause, segment
 from .types import BatchJobSpec, BatchLine, Group, GroupSpec, Job, JobSpec
 
@@ -246,6 +247,14 @@ class Groups:
     def cancel(self, id: str) -> Group:
         """Closes the group and cancels its jobs."""
         return cast(Group, call(self._transport, "POST", f"/v1/groups/{segment(id)}/cancel", repeatable=True))
+
+    def renew(self, id: str) -> Group:
+        """Begins the lease of the group again. Raises ApiError `leaseExpired` if that is too late."""
+        return cast(Group, call(self._transport, "POST", f"/v1/groups/{segment(id)}/renew", repeatable=True))
+
+    def keep_lease(self, group: Group) -> AbstractContextManager[None]:
+        """Renews the lease in a thread during a `with` block. The end of the block raises a refusal of a renewal."""
+        return keep_lease(self._transport, group)
 
     def wait(self, id: str, timeout: float | None = None) -> Group:
         """Returns the group when it is closed and its jobs are final. Raises TimeoutError after `timeout` seconds."""

@@ -4,6 +4,7 @@ import type { BodyOf, CallOptions, Calls, QueryOf, WaitOptions } from '../http/c
 import { randomKey } from '../http/portable.ts';
 import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import type { EventsClient } from './events-client.ts';
+import { keepLease } from './group-lease.ts';
 import type { JobsClient, SubmitOptions } from './jobs-client.ts';
 import { mapJobs, type MapOptions } from './map-jobs.ts';
 import type { MappedJob } from './mapping.ts';
@@ -58,6 +59,22 @@ export class GroupsClient {
   cancel(id: string, { signal, ...others }: CallOptions = {}): Promise<GroupView> {
     refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/groups/:id/cancel', { params: { id }, repeat: 'always', signal });
+  }
+
+  /** Begins the lease of the group again. @throws ApiError `leaseExpired` if that is too late */
+  renew(id: string, { signal, ...others }: CallOptions = {}): Promise<GroupView> {
+    refuseUnknownOptions(others);
+    return this.#calls.call('POST /v1/groups/:id/renew', { params: { id }, repeat: 'always', signal });
+  }
+
+  /**
+   * Renews the lease of the group, also through outages. It resolves when the signal aborts, or when the group has no
+   * lease to renew, as after it has finished.
+   * @throws ApiError when the cluster refuses a renewal, for example with `leaseExpired`
+   */
+  keepLease(group: GroupView, { signal = new AbortController().signal, ...others }: CallOptions = {}): Promise<void> {
+    refuseUnknownOptions(others);
+    return keepLease(this.#calls, group, signal);
   }
 
   /** The group once it is closed and all its jobs are final, or as it is at the timeout. */

@@ -1,5 +1,6 @@
 import { type GroupView, isFinalView } from '../../api/views/views.ts';
 import type { BodyOf, CallOptions } from '../http/calls.ts';
+import { createWithDefaultLease } from './group-lease.ts';
 import type { JobsClient, SubmitOptions } from './jobs-client.ts';
 import type { EndedJob } from './mapping.ts';
 
@@ -49,6 +50,17 @@ export async function openMapGroup(
     // A key made from the caller's would outlive that key, and return old results to the run of another day.
     key = `${group.id}.next`;
   }
+}
+
+/** Creates the group of a map that no later start can continue, and whose jobs should therefore end with the program. */
+export async function openLeasedMapGroup(
+  { groups }: MapGroupDependencies,
+  request: BodyOf<'POST /v1/groups'>,
+  key: string,
+  call: CallOptions,
+): Promise<MapGroup> {
+  const group = await createWithDefaultLease((body) => groups.create(body, { idempotencyKey: key, ...call }), request);
+  return { group, key, interrupted: [] };
 }
 
 export async function* endedJobsOf(jobs: JobsClient, group: string, call: CallOptions): AsyncGenerator<EndedJob, void> {

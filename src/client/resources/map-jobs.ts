@@ -1,16 +1,27 @@
 import type { JobSpec } from '../../api/fields/job-spec.ts';
-import type { BatchLine } from '../../api/views/views.ts';
+import type { BatchLine, GroupView } from '../../api/views/views.ts';
 import { FINAL_STATES, type FinalState } from '../../jobs/job.ts';
 import type { BodyOf, CallOptions } from '../http/calls.ts';
 import { ApiError, isClientError } from '../http/client-error.ts';
 import { randomKey } from '../http/portable.ts';
 import { sleepBeforeRetry } from '../http/transport.ts';
 import type { EventsClient } from './events-client.ts';
-import { endedJobsOf, type MapGroup, type MapGroupDependencies, openMapGroup } from './map-group.ts';
+import {
+  endedJobsOf,
+  type MapGroup,
+  type MapGroupDependencies,
+  openLeasedMapGroup,
+  openMapGroup,
+} from './map-group.ts';
 import { type Line, type MappedJob, Mapping, type MappingOptions } from './mapping.ts';
 import { NO_JOB } from './submit-batch.ts';
 
-export interface MapOptions extends BodyOf<'POST /v1/groups'>, Partial<MappingOptions> {
+export interface MapOptions extends Omit<BodyOf<'POST /v1/groups'>, 'lease'>, Partial<MappingOptions> {
+  /**
+   * The jobs are cancelled when the program has been dead or blocked for this long, such as `30s`. Null: never. Default:
+   * `5m` if the cluster has leases, but null with an `idempotencyKey`.
+   */
+  readonly lease?: string | null | undefined;
   /**
    * Identifies the whole run: a program that starts again with the same key, items and specs within a day continues
    * where it was. Only the items whose jobs were cancelled with the loop run again.
@@ -24,6 +35,7 @@ export interface MapDependencies extends MapGroupDependencies {
   readonly groups: MapGroupDependencies['groups'] & {
     close(id: string, options: CallOptions): Promise<unknown>;
     cancel(id: string): Promise<unknown>;
+    keepLease(group: GroupView, options: CallOptions): Promise<void>;
   };
   readonly events: EventsClient;
   /** How long a submission is repeated that nodes cannot accept now. */
@@ -44,10 +56,12 @@ export async function* mapJobs<Item>(
   dependencies: MapDependencies,
   items: Items<Item>,
   toSpec: ToSpec<Item>,
-  { idempotencyKey: key = randomKey(), signal, ahead = DEFAULT_AHEAD, order = 'finished', ...request }: MapOptions,
+  { idempotencyKey, lease, signal, ahead = DEFAULT_AHEAD, order = 'finished', ...request }: MapOptions,
 ): AsyncGenerator<MappedJob<Item>, void> {
   const { groups } = dependencies;
-  const opened = await openMapGroup(dependencies, request, key, { ...(signal && { signal }) });
+  const open = idempotencyKey === undefined && lease === undefined ? openLeasedMapGroup : openMapGroup;
+  const body = typeof lease === 'string' ? { ...request, lease } : request;
+  const opened = await open(dependencies, body, idempotencyKey ?? randomKey(), { ...(signal && { signal }) });
   const { group } = opened;
   const stop = new AbortController();
   const mapping = new Mapping<Item>({ ahead: Math.max(1, ahead), order });
@@ -57,7 +71,8 @@ export async function* mapJobs<Item>(
   });
   let done = false;
   try {
-    for (const work of [run.read(items, toSpec), run.submit(), run.follow()])
+    const renewing = groups.keepLease(group, { signal: stop.signal });
+    for (const work of [run.read(items, toSpec), run.submit(), run.follow(), renewing])
       work.catch((error) => mapping.fail(error));
     yield* mapping.results();
     done = true;
@@ -158,7 +173,7 @@ class MapRun<Item> {
       for (const [at, answer] of (await this.#submitChunk(texts, first, key)).entries()) {
         const line = lines[at];
         if (line === undefined || !open.has(line)) continue;
-        if ('error' in answer && answer.error.code !== 'groupClosed')
+        if ('error' in answer && !['groupClosed', 'leaseExpired'].includes(answer.error.code))
           throw new ApiError(answer.error, '/v1/jobs/batch');
         const job = 'id' in answer ? results.get(answer.id) : undefined;
         if (job === undefined) continue;

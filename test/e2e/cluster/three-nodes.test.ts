@@ -1,4 +1,7 @@
+import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { gzipSync } from 'node:zlib';
+import { packTar } from 'modern-tar';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { readProcessStat } from '../../../node/runner/processes/process-identity.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
@@ -24,6 +27,52 @@ describe('three nodes', () => {
       expect((await third!.api.waitFinal(id)).state).toBe('succeeded');
       expect(await third!.api.logs(id)).toBe(`job ${index}\n`);
     }
+  });
+
+  it('accept an archive from a team as the inputs of a job on another machine', async () => {
+    const [first, second] = cluster().nodes;
+    const token = await first!.api.teamToken('tools');
+    const files = { 'in/large': Buffer.alloc(300_000), 'in/small': Buffer.alloc(7), 'in/empty': Buffer.alloc(0) };
+    const entries = Object.entries(files).map(([name, body]) => ({ header: { name, size: body.length }, body }));
+    const request = {
+      method: 'POST',
+      headers: { authorization: `Bearer ${token}` },
+      body: gzipSync(await packTar(entries)),
+    };
+    const response = await fetch(`${first!.api.http.url}/v1/trees`, request);
+    const inputs = (await response.json()) as { readonly rootDigest: string };
+    const client = new QuorateClient({ urls: [first!.api.http.url], token });
+    const command = ['sh', '-c', 'cat in/large in/small in/empty | wc -c'];
+    const { stdout } = await client.jobs.run({ command, inputs, constraints: [`host == ${second!.name}`] });
+    expect(stdout.trim()).toBe('300007');
+  });
+
+  it('renew the lease of a group at every node', async () => {
+    const { id } = await (await cluster().client(cluster().node(0))).groups.create({ lease: '1h' });
+    for (const node of cluster().nodes) {
+      const { lease } = await (await cluster().client(node)).groups.renew(id);
+      expect(lease).toEqual({ durationMs: 3_600_000, state: 'held' });
+    }
+  });
+
+  it('cancel the jobs of a map whose program is killed', async () => {
+    const client = await cluster().client(...cluster().nodes);
+    const program = `
+      import { QuorateClient } from '${import.meta.resolve('../../../src/client/client.ts')}';
+      const { groups } = new QuorateClient({ urls: [process.env.URL], token: process.env.TOKEN });
+      const toSpec = () => ({ command: ['sleep', '600'] });
+      await groups.map([1, 2], toSpec, { name: 'orphans', lease: '5s', maxRunning: 1 }).next();`;
+    const { api } = cluster().node(0);
+    const env = { URL: api.http.url, TOKEN: await api.teamToken('owners') };
+    const owner = spawn(process.execPath, ['--input-type=module', '--eval', program], { env, stdio: 'inherit' });
+    onTestFinished(() => void owner.kill('SIGKILL'));
+    const { id } = await waitUntil('a running job and a waiting one', async () => {
+      const [group] = (await client.groups.list({ search: 'orphans' })).items;
+      return group?.counts.running === 1 && group.counts.waiting === 1 ? group : null;
+    });
+    owner.kill('SIGKILL');
+    expect(await client.groups.wait(id)).toMatchObject({ counts: { cancelled: 2 }, lease: { state: 'expired' } });
+    await expect(client.groups.renew(id)).rejects.toMatchObject({ code: 'leaseExpired', status: 409 });
   });
 
   it('run jobs on every machine', async () => {

@@ -6,6 +6,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { expandSizeUnit, parseDuration } from '../../../../src/base/units.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError, isClientError } from '../../../../src/client/http/client-error.ts';
+import { createWithDefaultLease } from '../../../../src/client/resources/group-lease.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
 import { DEVICES_WITHHELD } from '../../../../src/resources/devices.ts';
 import { holderOf, untilRunning } from '../../../../node/client/held-job.ts';
@@ -46,7 +47,7 @@ const DEVICE_CHECK_MS = 2000;
 
 /** Runs tests in the jobs of one group. Each worker is a job that holds its resources and its files for many batches. */
 export async function openClusterSite(client: QuorateClient, request: SiteRequest): Promise<Site<CopyWorkspace>> {
-  const { suite, project, framework, workers, poolBy, usesSerial, cleanup, signal, onEvent } = request;
+  const { suite, framework, workers, poolBy, usesSerial, cleanup, signal, onEvent } = request;
   const common = { ...templateOf(request), ...(await awaitedHere(client, request.env)) };
   const services = servicesOfWorkers(common, workers);
   const custom = workers.device === undefined ? {} : { [workers.device]: 1 };
@@ -66,7 +67,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const versions = new ToolVersions(request);
   const compared = new Set<string>();
   const sources = await uploadProject(client, request);
-  const { id: group } = await client.groups.create({ name: `test ${suite}`, project });
+  const group = await createLeasedGroup(client, request);
   const opened = { begun: 0, attached: 0 };
   const willEnd = (): boolean => opened.attached > 0 && opened.attached === opened.begun && !signal.aborted;
   cleanup.defer(() => endGroup(client, group, willEnd() ? 'leave' : 'cancel'));
@@ -144,6 +145,19 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const parts = await Promise.all(sets.map(openSet));
   // Workers with devices are always one set.
   return { pools, slots: parts.flatMap(({ slots }) => slots), devices: parts[0]?.devices };
+}
+
+/** Workers that run end with their shells, but only the lease removes those that are queued when this process dies. */
+async function createLeasedGroup({ groups }: QuorateClient, request: SiteRequest): Promise<string> {
+  const { suite, project, cleanup, onEvent } = request;
+  const group = await createWithDefaultLease((body) => groups.create(body), { name: `test ${suite}`, project });
+  const stop = new AbortController();
+  cleanup.defer(() => stop.abort());
+  groups.keepLease(group, { signal: stop.signal }).catch((error: unknown) => {
+    if (!isClientError(error)) throw error;
+    onEvent({ kind: 'notice', text: error.message });
+  });
+  return group.id;
 }
 
 /** @throws WorkerLost if no suitable device appears in time */

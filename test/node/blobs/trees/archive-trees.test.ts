@@ -88,7 +88,7 @@ describe('an archive', () => {
     });
   });
 
-  it.each<readonly [string, ...Entry[]]>([
+  it.each<[string, ...Entry[]]>([
     ['"../x" is refused: its path contains ".."', { name: '../x' }],
     ['"a/../../x" is refused: its path contains ".."', { name: 'a/../../x' }],
     ['"/srv/x" is refused: its path is absolute', { name: '/srv/x' }],

@@ -1,0 +1,78 @@
+"""Renews the lease of a group, whose jobs the cluster cancels when the renewals stop."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+
+from ._calls import call
+from ._errors import ApiError, QuorateError
+from ._transport import Timeouts, Transport, segment
+from .types import Group, GroupSpec
+
+# It is long, because a program cannot renew it while it is suspended, or while an extension holds the interpreter lock.
+DEFAULT_LEASE = "5m"
+# After a renewal at a node that hangs, there is still time for two more.
+RENEWALS_PER_LEASE = 4
+RETRY_SECONDS = 1.0
+
+
+def create_with_lease(create: Callable[[GroupSpec], Group], spec: GroupSpec, lease: str | None) -> Group:
+    """A cluster that is too old for leases gets a group without one."""
+    if lease is None:
+        return create(spec)
+    try:
+        return create({**spec, "lease": lease})
+    except ApiError as error:
+        if error.code not in ("unknownField", "needsUpgrade"):
+            raise
+    return create(spec)
+
+
+def renew_until(transport: Transport, group: Group, stop: threading.Event) -> None:
+    """Also returns when the group has no lease to renew. Raises ApiError, such as `leaseExpired`, for a refusal."""
+    if "lease" not in group:
+        return
+    interval = group["lease"]["durationMs"] / 1000 / RENEWALS_PER_LEASE
+    timeouts = Timeouts(connect=interval, answer=interval, unreachable=0, busy=0)
+    hasty = Transport(sorted(transport.urls, key=transport.url.__ne__), transport.token, transport.tls, timeouts)
+    # The first renewal is immediate, because the group may be from an earlier start of the program.
+    pause = 0.0
+    while not stop.wait(pause):
+        try:
+            renewed = call(hasty, "POST", f"/v1/groups/{segment(group['id'])}/renew", repeatable=True)
+        except QuorateError as error:
+            if _is_refusal(error):
+                raise
+            # Only the cluster knows whether the lease is over, because its own outages do not count.
+            pause = RETRY_SECONDS
+        else:
+            if renewed["lease"]["state"] != "held":
+                return
+            pause = interval
+
+
+@contextmanager
+def keep_lease(transport: Transport, group: Group) -> Iterator[None]:
+    stop = threading.Event()
+    refusals: list[ApiError] = []
+
+    def renew() -> None:
+        try:
+            renew_until(transport, group, stop)
+        except ApiError as error:
+            refusals.append(error)
+
+    threading.Thread(target=renew, name="quorate-lease", daemon=True).start()
+    try:
+        yield
+    finally:
+        stop.set()
+    if refusals:
+        raise refusals[0]
+
+
+def _is_refusal(error: QuorateError) -> bool:
+    """The code `badAnswer` comes from a proxy, not from a node."""
+    return isinstance(error, ApiError) and error.status < 500 and not error.retryable and error.code != "badAnswer"

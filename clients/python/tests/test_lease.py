@@ -1,0 +1,48 @@
+from __future__ import annotations
+
+import json
+import threading
+from typing import Any, cast
+
+import pytest
+from conftest import FakeNode, response
+
+from quorate import ApiError, Client, _lease
+
+
+def group(state: str) -> Any:
+    return {"id": "group", "lease": {"durationMs": 240_000, "state": state}}
+
+
+def problem(code: str, status: int) -> bytes:
+    body = {"type": "about:blank", "title": "Error", "status": status, "code": code, "detail": code}
+    return response(body, status, "application/problem+json")
+
+
+class NoPause:
+    def wait(self, _seconds: float) -> bool:
+        return False
+
+
+def renew(node: FakeNode) -> None:
+    _lease.renew_until(Client(node.url)._transport, group("held"), cast(threading.Event, NoPause()))
+
+
+def test_renewals_continue_after_failures_until_the_lease_is_released(node: FakeNode) -> None:
+    node.responses = [b"", problem("noLeader", 503), response(group("held")), response(group("released"))]
+    renew(node)
+    assert [request.path for request in node.received] == ["/v1/groups/group/renew"] * 4
+
+
+def test_a_late_renewal_raises(node: FakeNode) -> None:
+    node.responses = [problem("leaseExpired", 409)]
+    with pytest.raises(ApiError, match="leaseExpired"):
+        renew(node)
+
+
+@pytest.mark.parametrize("code", ["unknownField", "needsUpgrade"])
+def test_an_older_cluster_gets_a_group_without_a_lease(node: FakeNode, code: str) -> None:
+    node.responses = [problem(code, 400), response({"id": "group"})]
+    _lease.create_with_lease(Client(node.url).groups.create, {"name": "calls"}, "5m")
+    sent = [json.loads(request.body) for request in node.received]
+    assert sent == [{"name": "calls", "lease": "5m"}, {"name": "calls"}]

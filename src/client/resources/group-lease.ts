@@ -1,0 +1,55 @@
+import type { GroupView } from '../../api/views/views.ts';
+import { sleepOrAbort } from '../../async/sleep.ts';
+import type { BodyOf, Calls } from '../http/calls.ts';
+import { ApiError } from '../http/client-error.ts';
+
+type GroupRequest = BodyOf<'POST /v1/groups'>;
+
+/**
+ * The lease of a group that a program has not chosen itself. It is long, because a program cannot renew it while it is
+ * suspended or blocks its thread.
+ */
+const DEFAULT_LEASE = '5m';
+/** After a renewal at a node that hangs, there is still time for two more. */
+const RENEWALS_PER_LEASE = 4;
+const RETRY_MS = 1000;
+
+/** Creates a group with the default lease, or without a lease in a cluster that is too old for one. */
+export async function createWithDefaultLease(
+  create: (request: GroupRequest) => Promise<GroupView>,
+  request: GroupRequest,
+): Promise<GroupView> {
+  try {
+    return await create({ ...request, lease: DEFAULT_LEASE });
+  } catch (error) {
+    if (!(error instanceof ApiError) || !['unknownField', 'needsUpgrade'].includes(error.code)) throw error;
+    return await create(request);
+  }
+}
+
+/** See `GroupsClient.keepLease`. */
+export async function keepLease(calls: Calls, { id, lease }: GroupView, stop: AbortSignal): Promise<void> {
+  if (lease === undefined) return;
+  const intervalMs = Math.ceil(lease.durationMs / RENEWALS_PER_LEASE);
+  // The first renewal is immediate, because the group may be from an earlier start of the program.
+  while (!stop.aborted) {
+    const { url } = calls.transport.address;
+    const timeout = AbortSignal.timeout(intervalMs);
+    try {
+      const request = { params: { id }, repeat: 'always', signal: AbortSignal.any([stop, timeout]) } as const;
+      const renewed = await calls.call('POST /v1/groups/:id/renew', request);
+      if (renewed.lease?.state !== 'held') return;
+      await sleepOrAbort(intervalMs, { signal: stop });
+    } catch (error) {
+      if (isRefusal(error)) throw error;
+      // Only the cluster knows whether the lease is over, because its own outages do not count.
+      if (timeout.aborted) calls.transport.leave(url);
+      await sleepOrAbort(RETRY_MS, { signal: stop });
+    }
+  }
+}
+
+/** The code `badAnswer` comes from a proxy, not from a node. */
+function isRefusal(error: unknown): boolean {
+  return error instanceof ApiError && error.status < 500 && !error.retryable && error.code !== 'badAnswer';
+}

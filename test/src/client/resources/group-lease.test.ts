@@ -1,0 +1,74 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { GroupView } from '../../../../src/api/views/views.ts';
+import { QuorateClient } from '../../../../src/client/client.ts';
+import type { MapOptions } from '../../../../src/client/resources/map-jobs.ts';
+import { answerJson, answerProblem, FakeApi, type FakeHandler } from '../../../support/command-line/fake-api.ts';
+
+const PLAIN = { id: 'group', cancelledBy: null, counts: {}, index: 1 };
+const withLease = (state: string) => ({ ...PLAIN, lease: { durationMs: 400, state } }) as unknown as GroupView;
+
+async function clientOf(...handlers: readonly FakeHandler[]): Promise<QuorateClient> {
+  const apis = await Promise.all(handlers.map((handler) => FakeApi.start(handler)));
+  onTestFinished(async () => void (await Promise.all(apis.map((api) => api.close()))));
+  return new QuorateClient({ urls: apis.map(({ url }) => url), unreachableMs: 0, busyMs: 0 });
+}
+
+describe('keeping a lease', () => {
+  it('continues after a failure and at another node, until the lease is released', async () => {
+    const states = ['noLeader', 'held', 'released'];
+    const client = await clientOf(
+      () => {},
+      (_request, response) => {
+        const state = states.shift() ?? 'released';
+        if (state === 'noLeader') answerProblem(response, 503, state);
+        else answerJson(response, withLease(state));
+      },
+    );
+    await client.groups.keepLease(withLease('held'));
+    expect(states).toEqual([]);
+  });
+
+  it('ends with its signal', async () => {
+    const stop = new AbortController();
+    const client = await clientOf(() => stop.abort());
+    await expect(client.groups.keepLease(withLease('held'), { signal: stop.signal })).resolves.toBeUndefined();
+  });
+});
+
+describe('the lease of a map', () => {
+  /** @returns the `lease` of each request to create the group */
+  async function leasesAskedFor(options: MapOptions, refusal?: string): Promise<readonly unknown[]> {
+    const asked: unknown[] = [];
+    const client = await clientOf(({ path, body }, response) => {
+      if (path === '/v1/events') return;
+      if (path !== '/v1/groups') return answerJson(response, PLAIN);
+      const { lease } = JSON.parse(body) as { readonly lease?: string };
+      asked.push(lease);
+      if (lease !== undefined && refusal !== undefined) answerProblem(response, 400, refusal);
+      else answerJson(response, PLAIN);
+    });
+    await Array.fromAsync(client.groups.map([], () => ({ command: ['true'] }), options));
+    return asked;
+  }
+
+  it('is the default unless the map can be resumed or says otherwise', async () => {
+    expect(await leasesAskedFor({})).toEqual(['5m']);
+    expect(await leasesAskedFor({ idempotencyKey: 'nightly' })).toEqual([undefined]);
+    expect(await leasesAskedFor({ lease: null })).toEqual([undefined]);
+    expect(await leasesAskedFor({ idempotencyKey: 'nightly', lease: '1h' })).toEqual(['1h']);
+  });
+
+  it.each(['unknownField', 'needsUpgrade'])('is left out after %s, unless it was chosen', async (code) => {
+    expect(await leasesAskedFor({}, code)).toEqual(['5m', undefined]);
+    await expect(leasesAskedFor({ lease: '1m' }, code)).rejects.toMatchObject({ code });
+  });
+
+  it('ends the map with an error when it has expired', async () => {
+    const client = await clientOf(({ path }, response) => {
+      if (path.endsWith('/renew')) answerProblem(response, 409, 'leaseExpired');
+      else if (path.startsWith('/v1/groups')) answerJson(response, withLease('held'));
+    });
+    const results = client.groups.map(['item'], () => ({ command: ['true'] }));
+    await expect(results.next()).rejects.toMatchObject({ code: 'leaseExpired' });
+  });
+});
