@@ -17,6 +17,7 @@ from ._client import Client
 from ._errors import ApiError, QuorateError
 from ._future import Call
 from ._jobs import BATCH_JOBS, FINAL_STATES
+from ._lease import renew_until
 from ._packing import Packer, read_result
 from ._waits import why_blocked
 from .types import Group, JobSpec
@@ -59,7 +60,7 @@ class Dispatcher:
         self._is_terminated = False
         self._broken: BaseException | None = None
         self._finished = threading.Event()
-        works = (self._send, self._follow, self._explain, *[self._fetch] * FETCHERS)
+        works = (self._send, self._follow, self._explain, self._renew, *[self._fetch] * FETCHERS)
         self._threads = [self._thread_for(work) for work in works]
         # All threads start now, because Python refuses new ones while it exits.
         for thread in self._threads:
@@ -294,6 +295,10 @@ class Dispatcher:
                 self._on_state(job["id"], job["state"])
         for id in unseen:
             self._on_state(id, "purged")
+
+    def _renew(self) -> None:
+        if "lease" in self._group:
+            renew_until(self._client._transport, self._group, self._finished)
 
     def _explain(self) -> None:
         reported: set[str] = set()

@@ -19,6 +19,7 @@ from typing import Any, TypeVar
 from ._client import Client
 from ._dispatcher import Dispatcher
 from ._future import Call
+from ._lease import DEFAULT_LEASE, create_with_lease
 from ._packing import Packer, pickle_call
 from .types import GroupSpec, JobSpec
 
@@ -46,6 +47,7 @@ class Executor(concurrent.futures.Executor):
         *,
         spec: JobSpec | None = None,
         python: str | None = None,
+        lease: str | None = DEFAULT_LEASE,
         client: Client | None = None,
     ) -> None:
         if max_workers is not None and max_workers <= 0:
@@ -61,7 +63,7 @@ class Executor(concurrent.futures.Executor):
             request["project"] = spec["project"]
         if max_workers is not None:
             request["maxRunning"] = max_workers
-        group = client.groups.create(request)
+        group = create_with_lease(client.groups.create, request, lease)
         self.group = group["id"]
         """The id of the group of its jobs."""
         self._pid = os.getpid()

@@ -219,3 +219,22 @@ def test_works_with_a_token_that_cannot_upload(client: Client) -> None:
     team = Client(client.url, client.call("POST", "/v1/tokens", request)["token"])
     with Executor(spec=SMALL, client=team) as executor:
         assert executor.submit(lambda: Executor(spec=SMALL).submit(abs, -3).result()).result() == 3
+
+
+def test_the_jobs_of_a_killed_program_are_cancelled(client: Client) -> None:
+    program = """
+import quorate, time
+executor = quorate.Executor(spec={"resources": {"cpu": 0.1}}, lease="5s")
+print(executor.group, flush=True)
+executor.submit(time.sleep, 600).result()
+"""
+    with subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE, text=True) as owner:
+        try:
+            assert owner.stdout is not None
+            group = owner.stdout.readline().strip()
+            until_running(client, group)
+        finally:
+            owner.kill()
+    finished = client.groups.wait(group)
+    assert finished["lease"]["state"] == "expired"
+    assert finished["counts"]["cancelled"] == 1
