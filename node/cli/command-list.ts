@@ -23,6 +23,7 @@ import {
   GROUP,
   JOBS,
   LOGS,
+  PORT_FORWARD,
   RETRY,
   RUN,
   SHELL,
@@ -49,6 +50,7 @@ const wait = withAction(WAIT, () => import('./commands/jobs/wait.ts'));
 const get = withAction(GET, () => import('./commands/jobs/get.ts'));
 const exec = withAction(EXEC, () => import('./commands/jobs/exec.ts'));
 const shell = withAction(SHELL, () => import('./commands/jobs/exec.ts'));
+const portForward = withAction(PORT_FORWARD, () => import('./commands/jobs/port-forward.ts'));
 
 const job = withVerbs('job', 'list, show, cancel, retry and delete jobs', {
   list: withAction(JOBS, () => import('./commands/jobs/jobs.ts')),
@@ -65,6 +67,7 @@ const job = withVerbs('job', 'list, show, cancel, retry and delete jobs', {
   get,
   exec,
   shell,
+  'port-forward': portForward,
 });
 
 const runner = withVerbs('runner', 'list and drain the machines that run jobs', {
@@ -85,7 +88,17 @@ const MAIN_COMMANDS: Sections<MainSection> = {
 };
 
 const MORE_COMMANDS: Sections<MoreSection> = {
-  Jobs: [submit, batch, status, wait, get, exec, shell, withAction(EVENTS, () => import('./commands/jobs/events.ts'))],
+  Jobs: [
+    submit,
+    batch,
+    status,
+    wait,
+    get,
+    exec,
+    shell,
+    portForward,
+    withAction(EVENTS, () => import('./commands/jobs/events.ts')),
+  ],
   Work: [
     withAction(GROUP, () => import('./commands/jobs/group.ts')),
     withAction(SCHEDULE, () => import('./commands/scheduling/schedules.ts')),

@@ -17,7 +17,15 @@ export { type Hold, openUserNamespace } from './isolation/users/user-namespace.t
 export { DEFAULT_PATH } from './launch/job-environment.ts';
 export { failed, machineFailed, machineUnable, preparationFailed } from './launch/launch-failure.ts';
 export { identifyProcess, isAlive, type ProcessIdentity } from './processes/process-identity.ts';
-export type { ExecError, ExecRequest, ExecRole, FromProcess, Terminal, ToProcess } from './protocol/exec-messages.ts';
+export type {
+  ExecError,
+  ExecRequest,
+  ExecRole,
+  FromProcess,
+  PortRequest,
+  Terminal,
+  ToProcess,
+} from './protocol/exec-messages.ts';
 export { createFrameDecoder, encodeFrame } from './protocol/frames.ts';
 export type { AttemptEvent, FromRunner, ToRunner } from './protocol/messages.ts';
 export type {

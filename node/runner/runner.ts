@@ -16,8 +16,8 @@ import { signalProcess } from './processes/process-group.ts';
 import type { RunnerOptions } from './runner-options.ts';
 import { isReadOnly, roomNow, roomWithInodes } from '../platform/fs/disk-room.ts';
 import type { EndCause } from './attempts/job-process.ts';
-import { type ExecConnection, ExecProcesses } from './exec/exec-processes.ts';
-import type { ExecRequest } from './protocol/exec-messages.ts';
+import { ExecProcesses } from './exec/exec-processes.ts';
+import type { ExecConnection, ExecRequest, PortRequest } from './protocol/exec-messages.ts';
 import type { OpenTerminal } from './exec/open-terminal.ts';
 import type { Enclosures } from './launch/enclosure.ts';
 import type { JobProcessesFactory } from './launch/job-processes.ts';
@@ -187,7 +187,7 @@ export class Runner {
   }
 
   /** Starts a process in a running attempt for the client of this connection. */
-  openExec(request: ExecRequest, client: Duplex): ExecConnection {
+  openExec(request: ExecRequest | PortRequest, client: Duplex): ExecConnection {
     return this.#exec.open(request, client);
   }
 

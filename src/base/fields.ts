@@ -68,3 +68,7 @@ export function fieldPath(path: readonly PropertyKey[]): string {
   }
   return text;
 }
+
+const PORT_MAX = 65_535;
+
+export const tcpPort = z.int().min(1).max(PORT_MAX);

@@ -63,6 +63,7 @@ export type { JobState } from '../jobs/job.ts';
 export type { PutOptions } from './resources/blobs-client.ts';
 export type { CallOptions, DownloadOptions, PageQuery, ReadOptions, WaitOptions } from './http/calls.ts';
 export type { AuditFilter, AuditQuery } from './resources/access-clients.ts';
+export type { ConnectOptions, JobConnection } from './streams/connect-to-job.ts';
 export type { EventOptions } from './streams/follow-events.ts';
 export type { ExecEnd, ExecOptions, ExecSession, TerminalSize } from './streams/exec-in-job.ts';
 export type { LogChunk, LogOptions } from './streams/follow-logs.ts';

@@ -65,6 +65,7 @@ const JOB_COMMANDS: readonly string[] = [
   'delete',
   'exec',
   'shell',
+  'port-forward',
   'run',
   'submit',
   'batch',

@@ -7,6 +7,7 @@ import { signalOfExitCode } from '../../../src/jobs/signal-codes.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import { type AdbRelay, openAdbRelay } from '../adb/adb-relay.ts';
 import type { Entrance } from '../exec/exec-processes.ts';
+import { createJobPorts } from '../exec/job-ports.ts';
 import { prepareFolder } from '../folders/attempt-folder.ts';
 import type { Enclosures, Preparation, ReadyPreparation } from '../launch/enclosure.ts';
 import { DEFAULT_PATH, jobEnvironment } from '../launch/job-environment.ts';
@@ -224,7 +225,8 @@ function tryCleanUp<Result>(
 
 function createEntrance(acquired: Acquired, process: JobProcess): Entrance | null {
   const { assignment, layout, isolation, processes, output } = acquired;
-  const { owner, enter } = isolation;
+  const { owner, enter, network } = isolation;
+  const { job, attempt } = assignment;
   const { pid } = process;
   if (pid === null || enter === undefined) return null;
   return {
@@ -235,6 +237,8 @@ function createEntrance(acquired: Acquired, process: JobProcess): Entrance | nul
     output,
     ending: () => process.ending(),
     enter: (wanted) => enter(wanted, pid),
+    createPorts:
+      network === undefined ? undefined : () => createJobPorts(network, { key: { job, attempt }, folder: layout.root }),
   };
 }
 

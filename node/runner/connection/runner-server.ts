@@ -2,8 +2,7 @@ import { chmodSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Logger } from 'pino';
-import type { ExecConnection } from '../exec/exec-processes.ts';
-import type { ExecRequest, ToProcess } from '../protocol/exec-messages.ts';
+import type { ExecConnection, ExecRequest, PortRequest, ToProcess } from '../protocol/exec-messages.ts';
 import { createFrameDecoder, encodeFrame } from '../protocol/frames.ts';
 import { type FromRunner, PROTOCOL_VERSION, type ToRunner } from '../protocol/messages.ts';
 import { createOutbox, type Outbox } from './outbox.ts';
@@ -36,7 +35,7 @@ export async function startRunnerServer(
   }: {
     readonly logger: Logger;
     readonly onMessage: (message: ToRunner) => void;
-    readonly onExec: (request: ExecRequest, client: Duplex) => ExecConnection;
+    readonly onExec: (request: ExecRequest | PortRequest, client: Duplex) => ExecConnection;
   },
   { socket: path }: { readonly socket: string },
 ): Promise<RunnerServer> {
@@ -81,7 +80,7 @@ export async function startRunnerServer(
   }
 
   function accept(socket: Socket): void {
-    const decoder = createFrameDecoder<ToRunner | ExecRequest | ToProcess>();
+    const decoder = createFrameDecoder<ToRunner | ExecRequest | PortRequest | ToProcess>();
     let exec: ExecConnection | null = null;
     all.add(socket);
     socket.setTimeout(HELLO_MS, () => socket.destroy());

@@ -10,11 +10,19 @@ import type { JobProcesses } from '../launch/job-processes.ts';
 import { launchFailed } from '../launch/launch-failure.ts';
 import type { EnteringRequest, Launcher } from '../launch/launcher.ts';
 import type { JobOutput } from '../output/job-output.ts';
-import type { ExecRequest, FromProcess, Terminal, ToProcess } from '../protocol/exec-messages.ts';
+import type {
+  ExecConnection,
+  ExecRequest,
+  FromProcess,
+  PortRequest,
+  Terminal,
+  ToProcess,
+} from '../protocol/exec-messages.ts';
 import { encodeFrame } from '../protocol/frames.ts';
 import { type ExecProcess, type ExecProcessDependencies, startExec } from './exec-process.ts';
 import { EXEC_LIMITS } from './limits.ts';
 import type { OpenTerminal } from './open-terminal.ts';
+import type { JobPorts } from './job-ports.ts';
 import { type Pipes, pipeStreams, type ProcessStreams, type StreamOwner, terminalStreams } from './process-streams.ts';
 import { refusal } from './refusal.ts';
 
@@ -33,6 +41,8 @@ export interface Entrance {
   readonly output: Pick<JobOutput, 'join'>;
   readonly ending: ExecProcessDependencies['jobEnding'];
   enter(wanted: EnteringProcess): Entry;
+  /** Absent where clients cannot connect to its ports. */
+  readonly createPorts?: (() => JobPorts) | undefined;
 }
 
 export interface ExecDependencies extends Pipes {
@@ -49,17 +59,12 @@ export interface ExecOptions extends HoldOptions {
   readonly graceMs: number;
 }
 
-/** What happens on the connection of a client. */
-export interface ExecConnection {
-  receive(message: ToProcess): void;
-  closed(): void;
-}
-
-/** The processes that clients have started in running attempts. */
+/** The processes that clients have started in running attempts, and their connections to the ports of these. */
 export class ExecProcesses {
   readonly #dependencies: ExecDependencies;
   readonly #options: ExecOptions;
   readonly #running = new Map<string, Set<ExecProcess>>();
+  readonly #ports = new Map<string, JobPorts>();
   readonly #count = new SharedLimit('execProcesses');
   #made = 0;
 
@@ -68,25 +73,25 @@ export class ExecProcesses {
     this.#options = options;
   }
 
-  /** Starts a process for a client as soon as the job can be entered, or reports the reason for a refusal and closes the connection. */
-  open(request: ExecRequest, client: Duplex): ExecConnection {
-    let process: ExecProcess | null = null;
+  /** Serves a client as soon as the job can be entered, or reports the reason for a refusal and closes the connection. */
+  open(request: ExecRequest | PortRequest, client: Duplex): ExecConnection {
+    let connection: ExecConnection | null = null;
     let isOver = false;
     const early: ToProcess[] = [];
     const giveUpAt = performance.now() + EXEC_LIMITS.readyMs;
     const start = (): void => {
       if (isOver) return;
       try {
-        process = this.#start(request, client);
-        if (process === null && performance.now() > giveUpAt)
+        connection = 'port' in request ? this.#connect(request, client) : this.#start(request, client);
+        if (connection === null && performance.now() > giveUpAt)
           throw new Rejection('wrongState', 'the job is still starting');
-        if (process === null) {
+        if (connection === null) {
           client.pause();
           setTimeout(start, EXEC_LIMITS.checkReadyMs);
           return;
         }
         client.resume();
-        for (const message of early.splice(0)) process.receive(message);
+        for (const message of early.splice(0)) connection.receive(message);
       } catch (error) {
         isOver = true;
         const answers = error instanceof NotStarted ? endOf(error.end) : [refusal(error)];
@@ -96,30 +101,48 @@ export class ExecProcesses {
     start();
     return {
       receive(message) {
-        if (process !== null) process.receive(message);
+        if (connection !== null) connection.receive(message);
         else if (!isOver) early.push(message);
       },
       closed() {
         isOver = true;
-        process?.clientGone();
+        connection?.closed();
       },
     };
   }
 
-  /** Ends the processes of an attempt whose own process has ended. */
+  /** Ends the processes and connections of an attempt whose own process has ended. */
   jobEnded(key: AttemptKey): void {
     for (const process of this.#running.get(attemptName(key)) ?? []) process.jobEnded();
+    this.#ports.get(attemptName(key))?.jobEnded();
+    this.#ports.delete(attemptName(key));
+  }
+
+  /** Null: the network cannot be entered yet. @throws Rejection, Fault or a system error */
+  #connect({ key, port }: PortRequest, client: Duplex): ExecConnection | null {
+    const { project, createPorts } = this.#dependencies.entranceOf(key);
+    if (createPorts === undefined)
+      throw new Rejection('notSupported', 'the ports of a job with this isolation cannot be reached');
+    this.#count.check(project);
+    const ports = this.#ports.get(attemptName(key)) ?? createPorts();
+    this.#ports.set(attemptName(key), ports);
+    const connection = ports.open(port, client);
+    if (connection === null) return null;
+    this.#count.take(project);
+    client.once('close', () => this.#count.release(project));
+    return connection;
   }
 
   /** Null: the job cannot be entered yet. @throws Rejection, Fault or a system error */
-  #start({ key, command, terminal, role }: ExecRequest, client: Duplex): ExecProcess | null {
+  #start({ key, command, terminal, role }: ExecRequest, client: Duplex): ExecConnection | null {
     const entrance = this.#dependencies.entranceOf(key);
     this.#count.check(entrance.project);
     const entry = entrance.enter({ command, env: terminal === null ? {} : { TERM: terminal.type }, role });
     if (entry.kind === 'notReady') return null;
     if (entry.kind === 'refused') throw new NotStarted(entry.end);
     try {
-      return this.#startIn(entrance, entry.request, { key, command, terminal, role }, client);
+      const process = this.#startIn(entrance, entry.request, { key, command, terminal, role }, client);
+      return { receive: (message) => process.receive(message), closed: () => process.clientGone() };
     } finally {
       entry.opened?.();
     }

@@ -23,6 +23,7 @@ export const plainProcess: Enclose = (assignment, layout, wanted) => {
   return {
     kind: 'ready',
     request: { ...found.request, stdin },
+    network: 'ofMachine',
     enter: (wanted) => find(wanted.command, { ...env, ...wanted.env }, cwd),
   };
 };
@@ -64,6 +65,7 @@ function userProcess(user: string): Enclose {
     return {
       kind: 'ready',
       owner: account,
+      network: 'ofMachine',
       request: { ...entry.request, executable: argv[0] ?? '', argv, stdin },
       // The folder opens once the inputs belong to the user.
       enter: (wanted) => (isAttemptOpen(layout) ? enter(wanted) : { kind: 'notReady' }),

@@ -39,6 +39,23 @@ export type Entry =
   /** The process cannot be started; `end` has the reason. */
   | { readonly kind: 'refused'; readonly end: AttemptEnd };
 
+/** The network namespace of an isolated job. */
+export interface OwnNetwork {
+  /**
+   * Starts a program of this machine there, which writes its pid once it is ready. No other job gets the network
+   * afterwards, because the program may outlive the attempt.
+   * @returns a function that closes its input, to be called once; null while the namespace is not ready
+   * @throws Fault or a system error
+   */
+  startInside(
+    command: readonly string[],
+    listener: { ready(pid: number): void; ended(problem: string): void },
+  ): (() => void) | null;
+}
+
+/** Where the ports of a job are. */
+export type NetworkOfJob = 'ofMachine' | OwnNetwork;
+
 export type Preparation =
   | {
       readonly kind: 'ready';
@@ -68,6 +85,8 @@ export type Preparation =
        * @param first the pid of the process that the launcher started for the attempt
        */
       readonly enter?: (wanted: EnteringProcess, first: number) => Entry;
+      /** Default: clients cannot connect to its ports. */
+      readonly network?: NetworkOfJob;
       /** Frees what was prepared, such as mounts. Called once all processes have ended. */
       readonly release?: () => void;
       /** Called after `release`. The end of the attempt is reported once this has called `done`. Default: at once. */

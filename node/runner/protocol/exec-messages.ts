@@ -21,6 +21,22 @@ export interface ExecRequest {
   readonly role?: ExecRole | undefined;
 }
 
+/**
+ * From level 5, instead of an `ExecRequest`: the connection is for a TCP port on the loopback interface of the attempt.
+ * The port takes the place of the process in all further messages.
+ */
+export interface PortRequest {
+  readonly kind: 'exec';
+  readonly key: AttemptKey;
+  readonly port: number;
+}
+
+/** The runner's end of the connection of a client. */
+export interface ExecConnection {
+  receive(message: ToProcess): void;
+  closed(): void;
+}
+
 /** The process does the work of the job, whose own command only waits for it. Its output is added to the log of the job. */
 export type ExecRole = 'job';
 
@@ -34,6 +50,8 @@ export type ToProcess =
 export type FromProcess =
   | { readonly kind: 'started' }
   | { readonly kind: 'output'; readonly stream: 'stdout' | 'stderr'; readonly data: Uint8Array }
+  /** Only from a port: the job has closed its direction, and may still receive input. */
+  | { readonly kind: 'endOfOutput' }
   /** The last message. `jobEnded`: the process was killed because the job has ended. */
   | {
       readonly kind: 'exited';
@@ -41,7 +59,7 @@ export type FromProcess =
       readonly signal: string | null;
       readonly jobEnded?: true;
     }
-  /** The only message: the process was not started. */
+  /** The last message: the process was not started, or the connection to the port has failed. */
   | { readonly kind: 'refused'; readonly error: ExecError };
 
 export type ExecError =

@@ -8,7 +8,7 @@ import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import type { Device, DeviceRequest } from '../../../src/resources/devices.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
-import type { ExecRequest } from './exec-messages.ts';
+import type { ExecRequest, PortRequest } from './exec-messages.ts';
 
 /** An attempt that this machine must run. */
 export interface Assignment {
@@ -150,11 +150,11 @@ export interface RunnerSupervisor {
    */
   renew(ms: number | null): void;
   /**
-   * Starts a process in a running attempt. The stream carries frames with `ToProcess` and `FromProcess`, and the process
-   * ends with it.
+   * Starts a process in a running attempt, or connects to one of its ports. The stream carries frames with `ToProcess`
+   * and `FromProcess`, and the process ends with it.
    * @throws Fault `runnerUnavailable`; Rejection `notSupported` when the runner process is of an earlier version
    */
-  openExec(request: Omit<ExecRequest, 'kind'>): Duplex;
+  openExec(request: Omit<ExecRequest, 'kind'> | Omit<PortRequest, 'kind'>): Duplex;
   /** The highest level of a cluster whose jobs the connected runner process can run; 0 while there is none. */
   readonly level: number;
   /** Each end is reported at least once, until `forget` is called. */

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { z } from 'zod';
 import { sleep } from '../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
@@ -23,7 +24,7 @@ const ANSWER_MS = { worker: 1_000, member: 1_500 } as const;
 /** How long a worker has to answer a probe, and a member to pass that on. */
 const PROBE_MS = { worker: 3_000, member: 4_000 } as const;
 
-const WORKER_EXEC = new MemberProtocol([defineStream('workerExec', execRequest.extend({ worker: nodeId }))]);
+const WORKER_EXEC = new MemberProtocol([defineStream('workerExec', execRequest.and(z.object({ worker: nodeId })))]);
 
 /** Reaches the attempts of a worker through the member that has its session. The caller checks the permissions. */
 export class WorkerAttempts {
@@ -111,7 +112,10 @@ export class WorkerAttempts {
     const session = this.#sessionOf(worker);
     if (session === undefined)
       throw new Fault('runnerUnavailable', 'the worker of the job is not connected to the cluster; try again');
-    if (request.resumable !== undefined && !levelHas(levelOfVersion(session.version), 'resumableExec'))
+    const level = levelOfVersion(session.version);
+    if ('port' in request && !levelHas(level, 'portForwarding'))
+      throw new Rejection('needsUpgrade', 'the worker of the job is too old to connect to its ports');
+    if (request.resumable !== undefined && !levelHas(level, 'resumableExec'))
       throw new Rejection('needsUpgrade', 'the worker of the job is too old to resume commands');
     return session.connection.open(exec, request);
   }

@@ -2,26 +2,34 @@ import type { Duplex } from 'node:stream';
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { commandWords } from '../../../src/base/fields.ts';
+import { commandWords, tcpPort } from '../../../src/base/fields.ts';
 import { count, defineStream, jobId, text } from '../../platform/messages/declarations.ts';
 import { MemberProtocol } from '../../platform/messages/member-protocol.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
 import { encodeFrame, refusal, type RunnerSupervisor } from '../../runner/index.ts';
 import { ResumableExec } from './resumable-exec.ts';
 
-export const execRequest = z.object({
+const inAttempt = {
   /** The principal of the client. No other can resume the process. */
   by: text,
   job: jobId,
   attempt: count,
-  /** Members of earlier versions pass on commands with NUL. */
-  command: commandWords.min(1),
-  terminal: z.object({ columns: count, rows: count, type: text }).nullable(),
-  role: z.literal('job').optional(),
   /** With `id`, nothing is started: the client returns to that process. Absent: the process ends with the stream. */
   resumable: z.object({ project: text, window: count.optional(), id: text.optional() }).optional(),
-});
-/** A request to start a process in an attempt, as members send it to the one that runs the attempt. */
+};
+
+export const execRequest = z.union([
+  z.object({
+    ...inAttempt,
+    /** Members of earlier versions pass on commands with NUL. */
+    command: commandWords.min(1),
+    terminal: z.object({ columns: count, rows: count, type: text }).nullable(),
+    role: z.literal('job').optional(),
+  }),
+  /** From level 5. */
+  z.object({ ...inAttempt, port: tcpPort }),
+]);
+/** A request for a process or a port in an attempt, as members send it to the one that runs the attempt. */
 export type MemberExec = z.output<typeof execRequest>;
 
 export const EXEC = new MemberProtocol([defineStream('exec', execRequest)]);
@@ -39,7 +47,7 @@ export interface ExecHereOptions {
 /** The command in a line of the log is cut after this many characters. */
 const LOGGED_CHARACTERS = 1000;
 
-/** Starts processes in the jobs of this machine, for clients of any node. */
+/** Starts processes in the jobs of this machine and connects to their ports, for clients of any node. */
 export class ExecHere {
   readonly #dependencies: ExecHereDependencies;
   readonly #options: ExecHereOptions;
@@ -72,17 +80,35 @@ export class ExecHere {
     return exec.attach();
   }
 
-  #start({ by, job, attempt, command, terminal, role }: MemberExec): Duplex {
-    const { logger, supervisor } = this.#dependencies;
+  #start(request: MemberExec): Duplex {
+    if ('port' in request) return this.#connect(request);
+    const { logger } = this.#dependencies;
+    const { by, job, attempt, command, terminal, role } = request;
     const fields = { by, job, attempt, command: command.join(' ').slice(0, LOGGED_CHARACTERS) };
     if (this.#options.mode === 'disabled') {
       logger.warn(fields, 'refused to start a command in a running job');
       throw new Rejection('notSupported', 'the machine of the job does not allow commands in running jobs (--no-exec)');
     }
-    const runner = supervisor();
-    if (runner === null) throw new Fault('runnerUnavailable', 'the machine of the job is still starting');
+    const runner = this.#runner();
     logger.info(fields, 'starting a command in a running job');
     return runner.openExec({ key: { job, attempt }, command, terminal, role });
+  }
+
+  #connect({ by, job, attempt, port }: Extract<MemberExec, { port: number }>): Duplex {
+    const { logger } = this.#dependencies;
+    if (this.#options.mode === 'disabled') {
+      logger.warn({ by, job, attempt, port }, 'refused to connect to a port of a running job');
+      throw new Rejection('notSupported', 'the machine of the job does not allow connections to its ports (--no-exec)');
+    }
+    const runner = this.#runner();
+    logger.info({ by, job, attempt, port }, 'connecting to a port of a running job');
+    return runner.openExec({ key: { job, attempt }, port });
+  }
+
+  #runner(): Pick<RunnerSupervisor, 'openExec'> {
+    const runner = this.#dependencies.supervisor();
+    if (runner === null) throw new Fault('runnerUnavailable', 'the machine of the job is still starting');
+    return runner;
   }
 
   /** Connects a client of another member. */

@@ -40,6 +40,7 @@ const fromWorker = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('read'), bytes: count }),
   z.object({ kind: z.literal('started') }),
   z.object({ kind: z.literal('output'), stream: z.enum(['stdout', 'stderr']), data: z.instanceof(Uint8Array) }),
+  z.object({ kind: z.literal('endOfOutput') }),
   z.object({
     kind: z.literal('exited'),
     exitCode: z.int().nullable(),

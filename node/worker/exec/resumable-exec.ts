@@ -29,6 +29,7 @@ export class ResumableExec {
   #process: Duplex | null = null;
   #client: Duplex | null = null;
   #hasStarted = false;
+  #hasOutputEnded = false;
   #exit: FromProcess | null = null;
   #expiry: NodeJS.Timeout | undefined;
   readonly #outputRoom = new Condition();
@@ -61,6 +62,7 @@ export class ResumableExec {
     this.#send({ kind: 'attached', id: this.id, input: this.#read.reported, output: this.#output.acknowledged });
     if (this.#hasStarted) this.#send({ kind: 'started' });
     for (const piece of this.#output.unacknowledged) this.#send(piece);
+    if (this.#hasOutputEnded) this.#send({ kind: 'endOfOutput' });
     if (this.#exit !== null) this.#send(this.#exit);
     return returned;
   }
@@ -118,6 +120,7 @@ export class ResumableExec {
   async #forwardOutput(process: Duplex): Promise<void> {
     for await (const message of processChannel(process).messages()) {
       if (message.kind === 'started') this.#hasStarted = true;
+      if (message.kind === 'endOfOutput') this.#hasOutputEnded = true;
       if (message.kind === 'exited') this.#exit = message;
       if (message.kind === 'output') {
         if (message.data.length === 0) continue;

@@ -19,6 +19,7 @@ import {
   type ExecRequest,
   isAlive,
   killLeftBehind,
+  type PortRequest,
   readRunnerFile,
   renewal,
   type RunnerEvent,
@@ -164,15 +165,19 @@ class Supervisor implements RunnerSupervisor {
     this.#link?.send(renewal(ms));
   }
 
-  openExec(request: Omit<ExecRequest, 'kind'>): Duplex {
+  openExec(request: Omit<ExecRequest, 'kind'> | Omit<PortRequest, 'kind'>): Duplex {
     if (this.#link === null || this.#known === null)
       throw new Fault('runnerUnavailable', 'the runner process of the machine is restarting');
     if (!levelHas(levelOfRunner(this.#link), 'runnerExec')) {
       const why = 'the job was started by an earlier version of quorate, which cannot start a command in it';
       throw new Rejection('notSupported', why);
     }
+    if ('port' in request && !levelHas(levelOfRunner(this.#link), 'runnerPorts')) {
+      const why = 'the job was started by an earlier version of quorate, which cannot connect to its ports';
+      throw new Rejection('notSupported', why);
+    }
     const connection = connect(this.#known.socket);
-    connection.write(encodeFrame({ kind: 'exec', ...request } satisfies ExecRequest));
+    connection.write(encodeFrame({ kind: 'exec', ...request } satisfies ExecRequest | PortRequest));
     return connection;
   }
 

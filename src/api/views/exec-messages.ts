@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { commandWords } from '../../base/fields.ts';
+import { commandWords, tcpPort } from '../../base/fields.ts';
 import type { Problem } from './views.ts';
 
 /**
@@ -21,8 +21,17 @@ const SIDE_MAX = 65_535;
 const side = z.int().min(1).max(SIDE_MAX);
 const terminalSize = { columns: side, rows: side };
 
-/** The first message of the client. */
-export const execStart = z.strictObject({
+const flowControl = {
+  /**
+   * How many bytes of output may be sent before the client reports by `read` that it has used some. The node then reports
+   * the same about input. Left out: any.
+   */
+  window: z.int().min(1).optional(),
+  /** The command outlives this connection. With the `id` from `attached`, that command is resumed and none is started. */
+  resumable: z.strictObject({ id: z.string().min(1).max(ID_LENGTH_MAX).optional() }).optional(),
+};
+
+const startCommand = z.strictObject({
   type: z.literal('start'),
   command: commandWords.min(1),
   /** Left out or null: the process gets three pipes. */
@@ -37,16 +46,16 @@ export const execStart = z.strictObject({
     })
     .nullable()
     .default(null),
-  /**
-   * How many bytes of output may be sent before the client reports by `read` that it has used some. The node then reports
-   * the same about input. Left out: any.
-   */
-  window: z.int().min(1).optional(),
   /** `job`: it does the work of the job, whose own command only waits for it. Its output is added to the log of the job. */
   role: z.literal('job').optional(),
-  /** The command outlives this connection. With the `id` from `attached`, that command is resumed and none is started. */
-  resumable: z.strictObject({ id: z.string().min(1).max(ID_LENGTH_MAX).optional() }).optional(),
+  ...flowControl,
 });
+
+/** A TCP connection to a port on the job's loopback interface takes the place of the command. */
+const connectToPort = z.strictObject({ type: z.literal('connect'), port: tcpPort, ...flowControl });
+
+/** The first message of the client. */
+export const execStart = z.discriminatedUnion('type', [startCommand, connectToPort]);
 
 /** The other messages of the client. */
 export const execControl = z.discriminatedUnion('type', [
@@ -64,6 +73,8 @@ export type ExecAnswer =
    */
   | { readonly type: 'attached'; readonly id: string; readonly input: number; readonly output: number }
   | { readonly type: 'started' }
+  /** Only for a port: the job has closed its direction, and may still receive input. */
+  | { readonly type: 'endOfOutput' }
   /** Sent every `EXEC_ALIVE_MS`, because web pages do not see the pings of a WebSocket. */
   | { readonly type: 'alive' }
   /** The command has accepted this many more bytes of input. */

@@ -23,6 +23,7 @@ import {
 import { randomKey } from '../http/portable.ts';
 import { readJson } from '../http/read-body.ts';
 import { refuseUnknownOptions, withoutSharedOptions } from '../http/unknown-options.ts';
+import { type ConnectOptions, connectToJob, type JobConnection } from '../streams/connect-to-job.ts';
 import { execInJob, type ExecOptions, type ExecSession } from '../streams/exec-in-job.ts';
 import { followLogs, type LogChunk, type LogOptions } from '../streams/follow-logs.ts';
 import { StartedWork } from './started-work.ts';
@@ -259,6 +260,16 @@ export class JobsClient {
     const { command: _command, terminal: _terminal, role: _role, ...others } = options;
     refuseUnknownOptions(others);
     return execInJob(this.#calls.transport, id, options);
+  }
+
+  /**
+   * Opens a TCP connection to a port on the loopback interface of a running job. Needs the rights and the runtime of
+   * `exec`. ApiError `wrongState` when the job has not started, or nothing listens on the port.
+   */
+  connect(id: string, options: ConnectOptions): Promise<JobConnection> {
+    const { port: _port, ...others } = options;
+    refuseUnknownOptions(others);
+    return connectToJob(this.#calls.transport, id, options);
   }
 
   /** The output: each byte once, in order within its stream, over as many connections as needed. */

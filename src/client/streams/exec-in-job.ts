@@ -1,15 +1,8 @@
-import { Condition } from '../../async/wait.ts';
-import { LIMITS } from '../../base/limits.ts';
-import { ReplayReceiver, ReplaySender } from '../../base/replay.ts';
-import { ApiError, isMisrouted, ProtocolError, UnreachableError } from '../http/client-error.ts';
 import type { CallOptions } from '../http/calls.ts';
-import { sleepBeforeRetry, type Transport } from '../http/transport.ts';
-import { type ExecMessage, type ExecOutput, ExecSocket } from './exec-socket.ts';
+import type { Transport } from '../http/transport.ts';
+import { type ExecEnd, type RemoteCommand, startRemoteCommand, type TerminalSize } from './remote-command.ts';
 
-export interface TerminalSize {
-  readonly columns: number;
-  readonly rows: number;
-}
+export type { ExecEnd, TerminalSize };
 
 export interface ExecOptions extends CallOptions {
   /** The program and its arguments. No shell interprets them. */
@@ -18,15 +11,6 @@ export interface ExecOptions extends CallOptions {
   readonly terminal?: TerminalSize & { readonly type?: string };
   /** `job`: it does the work of the job, whose own command only waits for it. Its output is added to the log of the job. */
   readonly role?: 'job';
-}
-
-/** How a command in a job ended. */
-export interface ExecEnd {
-  /** Null when a signal ended it. */
-  readonly exitCode: number | null;
-  readonly signal: string | null;
-  /** The job has ended, and the command with it. */
-  readonly jobEnded?: true;
 }
 
 /** A command in a running job. */
@@ -45,31 +29,12 @@ export interface ExecSession {
   close(): void;
 }
 
-/** The limits of unacknowledged output, and of input that the command has not accepted. */
-const WINDOW_BYTES = 1024 * 1024;
-const UNREAD_BYTES_MAX = 256 * 1024;
-const MESSAGE_BYTES = 64 * 1024;
-/** How many connections may be lost before the machine of the job has answered for the first time. */
-const START_TRIES = 5;
-/** How long `close` tries to reach the machine. Otherwise the command ends after `execResumeMs`. */
-const CLOSE_MS = 5_000;
-/** The errors of a member that has lost the way to the machine, as opposed to those of the machine. */
-const CUT_CODES: readonly string[] = ['peerUnreachable', 'stopping', 'noLeader'];
-/** How members refuse `resumable` if they or the machine are too old for it. */
-const TOO_OLD_CODES: readonly string[] = ['unknownField', 'needsUpgrade'];
-
 /** @throws as the methods of the client; ApiError `wrongState` when the job has not started */
 export async function execInJob(transport: Transport, id: string, options: ExecOptions): Promise<ExecSession> {
-  options.signal?.throwIfAborted();
-  const command = new RemoteCommand(transport, `/v1/jobs/${encodeURIComponent(id)}/exec`, options);
-  try {
-    await command.started;
-  } catch (error) {
-    options.signal?.throwIfAborted();
-    throw error;
-  }
+  const start = { type: 'start', command: options.command, terminal: options.terminal, role: options.role } as const;
+  const command = await startRemoteCommand(transport, id, start, options.signal);
   return {
-    output: command.output(),
+    output: outputOf(command),
     write: (data) => command.write(data),
     endInput: () => command.endInput(),
     resize: ({ columns, rows }) => command.control({ type: 'resize', columns, rows }),
@@ -77,177 +42,11 @@ export async function execInJob(transport: Transport, id: string, options: ExecO
   };
 }
 
-type Control = { readonly type: 'endOfInput' | 'close' } | ({ readonly type: 'resize' } & TerminalSize);
-
-/** The client's end of a command, over as many connections to any nodes as needed. */
-class RemoteCommand {
-  readonly #transport: Transport;
-  readonly #start = Promise.withResolvers<void>();
-  readonly started = this.#start.promise;
-  readonly #over = new AbortController();
-  readonly #input = new ReplaySender(UNREAD_BYTES_MAX);
-  readonly #output = new ReplayReceiver();
-  readonly #received: ExecOutput[] = [];
-  /** The last one of each type. They are safe to repeat, so each new connection does. */
-  readonly #controls = new Map<Control['type'], Control>();
-  /** Without `id`, the command has not started. Undefined: it ends with its connection. */
-  #resumable: { readonly id?: string } | undefined = {};
-  /** Null until the machine has answered on the current connection. */
-  #socket: ExecSocket | null = null;
-  #usedBytes = 0;
-  #end: ExecEnd | Error | null = null;
-  /** Resolves when everything that was written before is sent. */
-  #written = Promise.resolve();
-  #closeTimer: ReturnType<typeof setTimeout> | undefined;
-  readonly #readable = new Condition();
-  readonly #writable = new Condition();
-
-  constructor(transport: Transport, path: string, options: ExecOptions) {
-    this.#transport = transport;
-    options.signal?.addEventListener('abort', () => this.close(), { signal: this.#over.signal });
-    this.#stayConnected(path, options).catch((error: unknown) =>
-      this.#finish(this.#controls.has('close') ? this.#closed() : (error as Error)),
-    );
-  }
-
-  write(data: Uint8Array): Promise<void> {
-    return (this.#written = this.#written.then(() => this.#writeParts(data)));
-  }
-
-  async #writeParts(data: Uint8Array): Promise<void> {
-    for (let at = 0; at < data.length && this.#end === null; at += MESSAGE_BYTES) {
-      if (this.#controls.has('endOfInput')) return;
-      const part = data.subarray(at, at + MESSAGE_BYTES);
-      this.#input.add({ data: part });
-      this.#socket?.sendInput(part);
-      while (this.#input.isFull && this.#end === null) await this.#writable.next();
-    }
-  }
-
-  endInput(): void {
-    void this.#written.then(() => this.control({ type: 'endOfInput' }));
-  }
-
-  control(message: Control): void {
-    this.#controls.set(message.type, message);
-    this.#socket?.send(message);
-  }
-
-  /** The machine confirms it with an error. */
-  close(): void {
-    if (this.#end !== null || this.#controls.has('close')) return;
-    if (this.#resumable?.id === undefined) return this.#finish(this.#closed());
-    this.control({ type: 'close' });
-    this.#closeTimer = setTimeout(() => this.#finish(this.#closed()), CLOSE_MS);
-  }
-
-  async *output(): AsyncGenerator<ExecOutput, ExecEnd> {
-    try {
-      for (;;) {
-        const received = this.#received.shift();
-        if (received !== undefined) {
-          const bytes = received.data.length;
-          yield received;
-          this.#usedBytes += bytes;
-          this.#socket?.send({ type: 'read', bytes });
-        } else if (this.#end instanceof Error) {
-          throw this.#end;
-        } else if (this.#end !== null) {
-          return this.#end;
-        } else {
-          await this.#readable.next();
-        }
-      }
-    } finally {
-      this.close();
-    }
-  }
-
-  async #stayConnected(path: string, { command, terminal, role }: ExecOptions): Promise<never> {
-    const { signal } = this.#over;
-    let lostAt = performance.now();
-    for (let tries = 1; ; tries += 1) {
-      const start = { type: 'start', command, terminal, role, window: WINDOW_BYTES, resumable: this.#resumable };
-      let url = this.#transport.address.url;
-      let error: unknown;
-      try {
-        const socket = await ExecSocket.open(this.#transport, path, signal);
-        url = socket.node;
-        error = await socket.run(start, (message) => this.#receive(socket, message), signal);
-      } catch (refusal) {
-        // The transport has repeated its request already. A cut handshake looks like a proxy without WebSockets.
-        if (this.#resumable?.id === undefined && !(refusal instanceof ProtocolError)) throw refusal;
-        error = refusal;
-      }
-      signal.throwIfAborted();
-      const next = this.#nextAfter(error, tries);
-      if (this.#socket !== null) [this.#socket, lostAt, tries] = [null, performance.now(), 1];
-      if (next === 'fail' || performance.now() - lostAt > LIMITS.execResumeMs) throw error;
-      if (next === 'fallBack') {
-        this.#resumable = undefined;
-      } else {
-        this.#transport.leave(url);
-        await sleepBeforeRetry(tries, signal);
-      }
-    }
-  }
-
-  #nextAfter(error: unknown, tries: number): 'reconnect' | 'fallBack' | 'fail' {
-    if (this.#resumable === undefined) return 'fail';
-    const isNew = this.#resumable.id === undefined;
-    if (!(error instanceof ApiError) || CUT_CODES.includes(error.code))
-      return isNew && tries >= START_TRIES ? 'fail' : 'reconnect';
-    if (isNew) return TOO_OLD_CODES.includes(error.code) ? 'fallBack' : 'fail';
-    return (error.retryable || isMisrouted(error)) && this.#socket === null ? 'reconnect' : 'fail';
-  }
-
-  #receive(socket: ExecSocket, message: ExecMessage): void {
-    switch (message.type) {
-      case 'attached':
-        return this.#attach(socket, message);
-      case 'started':
-        if (this.#socket === null) [this.#socket, this.#resumable] = [socket, undefined];
-        return this.#start.resolve();
-      case 'output': {
-        const data = this.#output.accept(message.data);
-        if (data.length > 0) this.#received.push({ stream: message.stream, data });
-        return this.#readable.notify();
-      }
-      case 'read':
-        this.#input.acknowledge(message.bytes);
-        return this.#writable.notify();
-      case 'exit': {
-        const { type: _, ...end } = message;
-        if (this.#resumable !== undefined) socket.send({ type: 'close' });
-        return this.#finish(end);
-      }
-    }
-  }
-
-  #attach(socket: ExecSocket, { id, input, output }: Extract<ExecMessage, { type: 'attached' }>): void {
-    this.#socket = socket;
-    this.#resumable = { id };
-    if (this.#controls.has('close')) return socket.send({ type: 'close' });
-    this.#output.rewind(output);
-    this.#input.acknowledge(input - this.#input.acknowledged);
-    socket.send({ type: 'read', bytes: this.#usedBytes - output });
-    for (const { data } of this.#input.unacknowledged) socket.sendInput(data);
-    for (const control of this.#controls.values()) socket.send(control);
-    this.#writable.notify();
-  }
-
-  #closed(): Error {
-    const reason = 'the connection was closed, which ends the command';
-    return new UnreachableError([{ url: this.#transport.address.url, reason }]);
-  }
-
-  /** The first one counts. */
-  #finish(end: ExecEnd | Error): void {
-    this.#end ??= end;
-    clearTimeout(this.#closeTimer);
-    this.#over.abort();
-    if (this.#end instanceof Error) this.#start.reject(this.#end);
-    this.#readable.notify();
-    this.#writable.notify();
+async function* outputOf(command: RemoteCommand): ExecSession['output'] {
+  try {
+    yield* command.output();
+    return await command.ended;
+  } finally {
+    command.close();
   }
 }

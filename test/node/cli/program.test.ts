@@ -70,8 +70,9 @@ describe('the commands', () => {
           'job delete',
           'exec',
           'shell',
+          'port-forward',
         ],
-        ['show', 'run', 'submit', 'batch', 'logs', 'explain', 'wait', 'get', 'exec', 'shell'].map(
+        ['show', 'run', 'submit', 'batch', 'logs', 'explain', 'wait', 'get', 'exec', 'shell', 'port-forward'].map(
           (name) => `job ${name}`,
         ),
         ['explain', 'group create', 'group list', 'group show', 'group close', 'group cancel', 'group wait'],

@@ -128,6 +128,17 @@ export const SHELL = defineCommand({
   operands: { '<ID>': JOB },
 });
 
+export const PORT_FORWARD = defineCommand({
+  name: 'port-forward',
+  description: 'forward a local port to a port of a running job',
+  operands: { '<ID>': JOB, '<PORT>': "TCP port on the job's loopback interface" },
+  flags: { '--local-port <PORT>': 'port to listen on at 127.0.0.1 (default: any free port)' },
+  epilog: `
+It runs until the job ends or you press Ctrl-C.
+
+  quorate port-forward ID 8888 --local-port 8888`,
+});
+
 export const EVENTS = defineCommand({
   name: 'events',
   description: 'stream job and cluster events until interrupted',

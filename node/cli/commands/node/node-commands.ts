@@ -23,7 +23,7 @@ const JOB_FLAGS = defineFlags({
   '--sandbox-path <DIR>': { help: 'let sandboxes read this folder, e.g. with tools in /opt', repeatable: true },
   '--job-user <USER>': "user that jobs run as, if the node runs as root (default: the node's user)",
   '--privileged': 'allow services such as docker:dind, which make jobs root on this machine',
-  '--no-exec': 'disable exec and shell for the jobs on this machine',
+  '--no-exec': 'disable exec, shell and port-forward for the jobs on this machine',
 });
 
 /** Their values are validated when the node starts, together with those of the environment and of --config. */

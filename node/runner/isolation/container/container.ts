@@ -135,6 +135,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
     ...(stage.owner === undefined ? {} : { owner: stage.owner }),
     select: (processes) => jobInContainer(processes, { log: `${folder}/log`, pid: pidFile(layout, JOB) }, stop),
     first: 'monitor',
+    network,
     request: { executable: argv[0] ?? '', argv, env, cwd: folder, stdin: wanted.stdin, files },
     enter(further, first) {
       if (!existsSync(pidFile(layout, JOB))) return { kind: 'notReady' };

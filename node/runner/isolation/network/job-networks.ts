@@ -1,15 +1,16 @@
 import { closeSync, readlinkSync, writeSync } from 'node:fs';
 import { BoundSocket, type Server } from 'node:net';
 import type { Logger } from 'pino';
-import { errorCode } from '../../../../src/base/errors.ts';
+import { errorCode, Fault } from '../../../../src/base/errors.ts';
 import { isPrivileged } from '../../../../src/jobs/isolation.ts';
 import { DEFAULT_ADB_PORT } from '../../adb/adb-variables.ts';
+import type { OwnNetwork } from '../../launch/enclosure.ts';
 import type { Assignment } from '../../protocol/ports.ts';
 import type { InputPipe } from '../../system/make-pipe.ts';
 import { NSENTER } from '../users/job-account.ts';
 import { createApiRelay, type OpenApiPort } from './api-relay.ts';
 import type { InNetworkOf, LoopbackGuard } from './enter-network.ts';
-import { type HolderDependencies, startHolder } from './namespace-holder.ts';
+import { type HolderDependencies, type HolderListener, startHolder } from './namespace-holder.ts';
 import { forwardingOptions, readResolver } from './resolver.ts';
 
 const SHELL = '/bin/sh';
@@ -52,7 +53,7 @@ export function withApi(assignment: Assignment, { api }: Pick<JobNetwork, 'api'>
 }
 
 /** A network namespace for one attempt. */
-export interface JobNetwork {
+export interface JobNetwork extends OwnNetwork {
   /** The address of the job API inside. */
   readonly api: string | null;
   /** For `LaunchRequest.files`. */
@@ -138,13 +139,17 @@ export class JobNetworks {
   /** @throws Fault or a system error */
   take(wanted: WantedNetwork): JobNetwork {
     const { reach, api, adbPort, isPrivileged } = wanted;
-    const isReusable = adbPort === undefined && !isPrivileged;
+    let isReusable = adbPort === undefined && !isPrivileged;
     const target = api === null ? null : targetOf(api);
     const kind = `${reach} ${target?.url ?? ''}`;
     const namespace = (isReusable ? this.#reuse(kind) : null) ?? this.#make(kind, wanted, target);
     const options = this.#enterOptions;
     const common = {
       api: target?.inside ?? null,
+      startInside: (command: readonly string[], listener: HolderListener) => {
+        isReusable = false;
+        return this.#startInside(namespace, command, listener);
+      },
       problem: () => namespace.problem,
       release: () => (isReusable ? this.#release(namespace) : namespace.end()),
       end: () => namespace.end(),
@@ -185,6 +190,14 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
         isOpen = false;
       },
     };
+  }
+
+  #startInside(namespace: Namespace, command: readonly string[], listener: HolderListener): (() => void) | null {
+    const { pid, isOver } = namespace;
+    if (pid === null && !isOver) return null;
+    if (pid === null || isOver || whyNotSeparate(pid) !== null)
+      throw new Fault('runnerUnavailable', 'the network of the job has ended');
+    return startHolder(this.#dependencies, async () => [...this.#enterCommand(pid), ...command], listener);
   }
 
   /** @throws Fault or a system error. The namespace is ended then, since no job will release it. */
@@ -296,14 +309,12 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
     const { guardLoopback } = this.#dependencies;
     const problem = whyNotSeparate(pid);
     if (problem !== null || reach === 'none' || guardLoopback === null) return problem;
-    return await guardLoopback([
-      ...this.#options.within,
-      NSENTER,
-      '--target',
-      String(pid),
-      ...this.#enterOptions,
-      '--',
-    ]);
+    return await guardLoopback(this.#enterCommand(pid));
+  }
+
+  /** The beginning of a command that runs the rest in the network of this process. */
+  #enterCommand(pid: number): readonly string[] {
+    return [...this.#options.within, NSENTER, '--target', String(pid), ...this.#enterOptions, '--'];
   }
 
   get #enterOptions(): readonly string[] {

@@ -189,6 +189,7 @@ export function prepare(
     kind: 'ready',
     ...(account === null ? {} : { owner: account }),
     first: 'monitor',
+    network,
     request: {
       executable: argv[0] ?? '',
       argv,

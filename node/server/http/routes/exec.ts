@@ -50,8 +50,8 @@ export function execRoutes(core: Core): readonly Route[] {
       socket.on('error', () => setTimeout(() => socket.terminate(), CLOSE_MS).unref());
       const messages = messagesOf(socket);
       try {
-        const { command, terminal, role, window, resumable } = await readStart(messages);
-        const wanted = { command, terminal, role, resumable: resumable && { id: resumable.id, window } };
+        const { type: _, window, resumable, ...target } = await readStart(messages);
+        const wanted = { ...target, resumable: resumable && { id: resumable.id, window } };
         const channel = await core.exec.open(identity, params.id, wanted, ended);
         const flow = resumable === undefined ? localFlow(socket, channel, window) : endToEndFlow(channel);
         await connect(socket, messages, channel, flow, ended);
@@ -223,7 +223,8 @@ async function forwardOutput(socket: WebSocket, message: FromMachine, flow: Flow
     case 'read':
       return answer(socket, { type: 'read', bytes: message.bytes });
     case 'started':
-      return answer(socket, { type: 'started' });
+    case 'endOfOutput':
+      return answer(socket, { type: message.kind });
     case 'output': {
       const { stream, data } = message;
       if (data.length === 0) return;

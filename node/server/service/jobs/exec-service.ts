@@ -1,8 +1,9 @@
 import { type Identity, jobPrincipalId } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { FEATURES } from '../../../../src/base/features.ts';
+import { levelNeededFor } from '../../../../src/base/features.ts';
 import { ACCESS_SCOPES } from '../../../../src/access/job-access.ts';
 import { allows, allowsIn, areWithin, privilegedGrants, submissionGrants } from '../../../../src/access/grants.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import { refuseBelow } from '../../../../src/state/tables/cluster-level.ts';
@@ -22,19 +23,30 @@ export interface ExecServiceDependencies {
   readonly access: Pick<AccessNotes, 'record'>;
 }
 
-export interface ExecCommand {
-  readonly command: readonly string[];
-  /** Null: the process gets three pipes. */
-  readonly terminal: Terminal | null;
-  readonly role?: ExecRole | undefined;
+/** A process to start in a job, or a TCP port of the job that takes its place. */
+export type ExecTarget =
+  | {
+      readonly command: readonly string[];
+      /** Null: the process gets three pipes. */
+      readonly terminal: Terminal | null;
+      readonly role?: ExecRole | undefined;
+    }
+  | { readonly port: number };
+
+export type ExecCommand = ExecTarget & {
   /** The process outlives the channel. With `id`, it is one that the same principal has opened before. */
   readonly resumable?: { readonly id: string | undefined; readonly window: number | undefined } | undefined;
-}
+};
 
-/** Starts processes in running jobs, at whichever node these run. */
+/**
+ * Starts processes in running jobs and connects to their ports, at whichever node these run. Both need the same rights,
+ * because a process could make such a connection.
+ */
 export class ExecService {
   readonly #member: Member;
   readonly #dependencies: ExecServiceDependencies;
+  /** When each recent connection to a port was written to the audit log, by its caller and target. Oldest first. */
+  readonly #auditedPorts = new Map<string, number>();
 
   constructor(member: Member, dependencies: ExecServiceDependencies) {
     this.#member = member;
@@ -42,31 +54,29 @@ export class ExecService {
   }
 
   /**
-   * Starts a process in a running job, or resumes one.
+   * Starts a process in a running job or connects to its port, or resumes either.
    * @throws Rejection `notFound`, `alreadyFinal`, `wrongState`, `needsUpgrade`; later errors come from the channel
    */
   async open(identity: Identity, id: JobId, wanted: ExecCommand, signal: AbortSignal): Promise<ProcessChannel> {
     const { self, replica, network } = this.#member;
-    const { jobs, here, workers, access } = this.#dependencies;
+    const { jobs, here, workers } = this.#dependencies;
     await replica.barrier();
     const job = await jobs.get(id);
     const { job: own } = identity.principal;
     if (own === undefined) expectWithinLimits(identity, job);
     else await expectDescendant(jobs, own.id, job);
     const resumable = wanted.resumable && { ...wanted.resumable, project: job.plan.project };
-    const tooOld = resumable && refuseBelow(FEATURES.resumableExec, replica.state);
+    const needed = levelNeededFor(['port' in wanted && 'portForwarding', resumable !== undefined && 'resumableExec']);
+    const tooOld = refuseBelow(needed, replica.state);
     if (tooOld) throw toRejection(tooOld);
     const isNew = resumable?.id === undefined;
     const { attempt, runner } = isNew ? currentAttempt(job) : this.#resumedAttempt(job);
     if (replica.state.runners.get(runner)?.hosted !== undefined) {
       throw new Rejection('notSupported', 'this job runs on a hosted runner, which cannot run commands in jobs');
     }
-    // The command itself may contain secrets.
-    const noted = { action: 'execInJob', kind: 'job', objects: [id], project: job.plan.project };
-    const { token } = identity.access?.state === 'granted' ? identity.access.submitter : identity.principal;
-    if (isNew) await access.record({ ...identity.principal, token }, noted);
-    const { command, terminal, role } = wanted;
-    const request = { by: identity.principal.id, job: id, attempt, command: [...command], terminal, role, resumable };
+    if (isNew) await this.#audit(identity, job, wanted);
+    const target = 'port' in wanted ? wanted : { ...wanted, command: [...wanted.command] };
+    const request = { ...target, by: identity.principal.id, job: id, attempt, resumable };
     if (replica.state.runners.get(runner)?.worker !== undefined)
       return processChannel(await workers.openExec(runner, request, signal), 'worker');
     const stream =
@@ -74,6 +84,24 @@ export class ExecService {
         ? here.open(request)
         : await network.connect(runner, EXEC.encode({ kind: 'exec', ...request }), signal);
     return processChannel(stream);
+  }
+
+  /** A browser or a client that polls makes many equal connections, which would displace other entries. */
+  async #audit(identity: Identity, job: Job, target: ExecTarget): Promise<void> {
+    const { access } = this.#dependencies;
+    const { token } = identity.access?.state === 'granted' ? identity.access.submitter : identity.principal;
+    const principal = { ...identity.principal, token };
+    const noted = { kind: 'job', objects: [job.id], project: job.plan.project };
+    // The command itself may contain secrets.
+    if (!('port' in target)) return await access.record(principal, { action: 'execInJob', ...noted });
+    for (const [known, at] of this.#auditedPorts) {
+      if (performance.now() - at < LIMITS.portAuditMs) break;
+      this.#auditedPorts.delete(known);
+    }
+    const key = JSON.stringify([principal.id, token, principal.address, job.id, target.port]);
+    if (this.#auditedPorts.has(key)) return;
+    await access.record(principal, { action: 'connectToJob', ...noted });
+    if (!this.#auditedPorts.has(key)) this.#auditedPorts.set(key, performance.now());
   }
 
   /** If the job has ended while the client was cut off, its machine still has the last output and the exit. */

@@ -74,6 +74,13 @@ describe('a command in a job on a worker', () => {
     expect(opened).toEqual([]);
   });
 
+  it('is no connection to a port on an old worker', async () => {
+    const { a, opened } = setUp(['b']);
+    const stream = await a.openExec(WORKER, { ...KEY, by: 'ann', port: 80 }, NEVER);
+    await expect(processChannel(stream, 'worker').messages().next()).rejects.toMatchObject({ code: 'needsUpgrade' });
+    expect(opened).toEqual([]);
+  });
+
   it('is refused while no member has the session', async () => {
     await expect(setUp([], 0).a.openExec(WORKER, REQUEST, NEVER)).rejects.toMatchObject({ code: 'runnerUnavailable' });
   });

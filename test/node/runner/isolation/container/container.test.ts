@@ -21,6 +21,7 @@ import type { Assignment, ContainerImage } from '../../../../../node/runner/prot
 import { needs } from '../../../../support/needs/needs.ts';
 import { USER } from '../../../../support/user-without-root.ts';
 import { ExecClient } from '../../exec/exec-client.ts';
+import { expectOwnPorts } from '../../exec/expect-own-ports.ts';
 import { connectNode, runs, tempDataDir, until, useSharedNode } from '../../support.ts';
 import { hostSystem, imageOf } from '../host-image.ts';
 import { startRunnerOfUser } from '../start-runner-of-user.ts';
@@ -376,6 +377,11 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     await node.ended(key);
     await until(() => processesOf(`sleep\0${seconds}\0`).length === 0);
   });
+
+  test('lets clients connect to its own ports', () =>
+    expectOwnPorts(shared(), (command) =>
+      shared().start({ image: 'test', command: [...command], network: 'none' }, within()),
+    ));
 
   test('gets each signal once, and its services outlast it', async () => {
     const node = shared();

@@ -18,7 +18,11 @@ function prepareWith(makeMemoryFile: MakeMemoryFile) {
       networks: { take: () => expect.fail('it has a network') },
       account: null,
     },
-    { ...program, whyNotFound: () => 'it is hidden', network: { ...network, problem: () => null, end: nothing } },
+    {
+      ...program,
+      whyNotFound: () => 'it is hidden',
+      network: { ...network, problem: () => null, startInside: () => null, end: nothing },
+    },
     { outputs: '' },
   );
 }

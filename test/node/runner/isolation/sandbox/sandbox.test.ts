@@ -23,6 +23,7 @@ import type { Assignment } from '../../../../../node/runner/protocol/ports.ts';
 import { needs } from '../../../../support/needs/needs.ts';
 import { asUserWithoutRoot, USER } from '../../../../support/user-without-root.ts';
 import { ExecClient } from '../../exec/exec-client.ts';
+import { expectOwnPorts } from '../../exec/expect-own-ports.ts';
 import { connectNode, type ConnectedNode, pidIn, tempDataDir, until, useSharedNode } from '../../support.ts';
 import { LOOPBACK_PROBE } from '../network/loopback-probe.ts';
 
@@ -141,6 +142,8 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
 
   test('lets others enter it, with its own privileges', () => expectSameInside(shared()));
 
+  test('lets clients connect to its own ports', () => expectPortsInside(shared()));
+
   test('sees a further folder, read-only, only if its node adds it', async () => {
     const tools = tempDataDir();
     chmodSync(tools, 0o777);
@@ -174,6 +177,7 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
     await Promise.all([node.ended(running), node.ended(later)]);
     expect([node.output(running), node.output(later)]).toEqual(['public\n', 'public\n']);
     await expectSameInside(node);
+    await expectPortsInside(node);
   });
 
   test('runs as a different user from plain jobs', needs('root'), async () => {
@@ -218,6 +222,10 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
     expect(stderr).toBe('unshare: unshare failed: Operation not permitted\n');
   });
 });
+
+function expectPortsInside(node: ConnectedNode): Promise<void> {
+  return expectOwnPorts(node, (command) => node.start({ command: [...command] }, { isolation: 'sandbox' }));
+}
 
 /** Compares what a job in a sandbox and a command that enters it can see and do. */
 async function expectSameInside(node: ConnectedNode): Promise<void> {

@@ -71,7 +71,19 @@ function setUp(job: object, mode: 'allowed' | 'disabled' = 'allowed') {
     const wanted = { command: ['sh'], terminal: null, resumable: { id, window: undefined } };
     return service.open({ principal, scopes: ['jobs:write'] }, ID, wanted, NEVER);
   };
-  return { exec, attach, state, asked, recorded, logged: () => lines.map((line) => JSON.parse(line) as object) };
+  const connect = async (port: number, rights: Rights = { scopes: ['jobs:write'] }) => {
+    const channel = await service.open({ principal, ...rights }, ID, { port }, NEVER);
+    return await Array.fromAsync(channel.messages());
+  };
+  return {
+    exec,
+    attach,
+    connect,
+    state,
+    asked,
+    recorded,
+    logged: () => lines.map((line) => JSON.parse(line) as object),
+  };
 }
 
 describe('a command in a running job', () => {
@@ -149,5 +161,40 @@ describe('a command in a running job', () => {
     const { exec } = setUp({ ...RUNNING, spec: { access: 'project' } });
     await expect(exec({ scopes: ['jobs:write'] })).rejects.toMatchObject({ code: 'forbidden' });
     expect(await exec({ scopes: ['jobs:read', 'jobs:write', 'blobs:read', 'blobs:write'] })).toEqual([EXITED]);
+  });
+});
+
+describe('a connection to a port of a running job', () => {
+  const atLevel = (level: number, ...what: Parameters<typeof setUp>) => {
+    const members = setUp(...what);
+    members.state.cluster = { ...members.state.cluster!, level };
+    return members;
+  };
+
+  it('is in the audit log once for equal connections, and each is in the log of its machine', async () => {
+    const { connect, asked, recorded, logged } = atLevel(5, RUNNING);
+    const ports = [80, 80, 81];
+    for (const port of ports) await connect(port);
+    expect(asked).toEqual(ports.map((port) => ({ key: { job: ID, attempt: 2 }, port })));
+    expect(logged()).toMatchObject(ports.map((port) => ({ by: 'token:ann', job: ID, port })));
+    const entry = [{ id: 'token:ann' }, { action: 'connectToJob', objects: [ID] }];
+    expect(recorded).toMatchObject([entry, entry]);
+  });
+
+  it('is refused where commands are disabled', async () => {
+    const { connect, asked } = atLevel(5, RUNNING, 'disabled');
+    await expect(connect(80)).rejects.toMatchObject({ code: 'notSupported' });
+    expect(asked).toEqual([]);
+  });
+
+  it('is refused to a team that may not run plain processes, if the job may be one', async () => {
+    const { connect } = atLevel(5, { ...RUNNING, limits: { isolation: ['process', 'sandbox'] } });
+    const team: Rights = { scopes: [], grants: [{ projects: ['default'], scopes: ['jobs:write'] }] };
+    await expect(connect(80, team)).rejects.toMatchObject({ code: 'forbidden' });
+  });
+
+  it('needs level 5', async () => {
+    const { connect } = atLevel(4, RUNNING);
+    await expect(connect(80)).rejects.toMatchObject({ code: 'needsUpgrade' });
   });
 });
