@@ -12,16 +12,18 @@ import os
 import pickle
 import sys
 import zipfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from importlib import resources
+from pathlib import Path, PurePosixPath
 from types import CodeType, FunctionType
 from typing import Any
 
 from ._client import Client
 from ._errors import ApiError, JobError, QuorateError, RemoteError
 from ._files import SMALL_BLOB_BYTES, store
-from ._task import CALL_FOLDER, RESULT_FILE, RUNTIME_FILE, Pickler, dumps
+from ._modules import local_modules
+from ._task import CALL_FOLDER, MODULE_FOLDER, RESULT_FILE, RUNTIME_FILE, Pickler, dumps
 from ._transport import json_bytes
 from ._trees import Blob, blob_of, with_files, with_folder
 from .types import JobSpec
@@ -58,8 +60,23 @@ def runtime() -> bytes:
     for package in ("quorate", "cloudpickle"):
         sources = (file for file in resources.files(package).iterdir() if file.name.endswith(".py"))
         files.update((f"{package}/{file.name}", file.read_bytes()) for file in sources)
-    data = io.BytesIO()
-    with zipfile.ZipFile(data, "w") as archive:
+    return _extended(b"", files)
+
+
+def _runtime_with_modules() -> bytes:
+    # A call that creates an executor passes on the modules that it has received.
+    own = Path(__file__).parents[1]
+    if own.name == RUNTIME_FILE:
+        return own.read_bytes()
+    files = {f"{MODULE_FOLDER}/{path}": source for path, source in local_modules().items()}
+    # Python finds a package without `__init__.py` only if its folder has an entry.
+    folders = {f"{folder}/": b"" for path in files for folder in PurePosixPath(path).parents if folder.name}
+    return _extended(runtime(), {**files, **folders})
+
+
+def _extended(start: bytes, files: Mapping[str, bytes]) -> bytes:
+    data = io.BytesIO(start)
+    with zipfile.ZipFile(data, "a") as archive:
         for name in sorted(files):
             archive.writestr(zipfile.ZipInfo(name), files[name], zipfile.ZIP_DEFLATED)
     return data.getvalue()
@@ -123,14 +140,16 @@ class Packer:
     def __init__(self, client: Client, spec: JobSpec, python: str | None) -> None:
         pythons = [python] if python else [sys.executable, "python{}.{}".format(*sys.version_info), "python3"]
         self._spec: JobSpec = {"retention": "1d", **spec, "command": ["sh", "-c", SCRIPT, "sh", *pythons]}
-        self._inline_runtime = b""
+        self._inline_runtimes = [b""]
+        """What standard input may begin with. A call gets the first that leaves room for it."""
         self._folder: bytes | None = None
         """The root of the inputs, or None if the token may not upload."""
         self._shared: list[Blob] = []
         inherited = self._inherit(client)
         root = self._spec.get("inputs", {}).get("rootDigest")
+        sources = _runtime_with_modules()
         try:
-            archive = blob_of(runtime())
+            archive = blob_of(sources)
             folder = with_files(client.files.get(root) if root else b"", {RUNTIME_FILE: archive})
             store(client._transport, [archive, folder])
         except ApiError as error:
@@ -138,7 +157,7 @@ class Packer:
                 raise
             # The inputs of a job that an executor started have the runtime, unless it came by standard input too.
             if not inherited:
-                self._inline_runtime = base64.b64encode(runtime())
+                self._inline_runtimes = [base64.b64encode(sources), base64.b64encode(runtime())]
         else:
             assert isinstance(folder.source, bytes)
             self._folder, self._shared = folder.source, [archive, folder]
@@ -168,12 +187,14 @@ class Packer:
                 tree = trees[len(specs)] = _blobs_of(call, self._folder)
                 spec["inputs"] = {**spec["inputs"], "rootDigest": tree[-1].name}
                 call = b""
-            spec["stdin"] = f"{self._inline_runtime.decode()}\n{base64.b64encode(call).decode()}\n"
-            if self._folder is None and len(json_bytes(spec)) > SPEC_BYTES:
+            for inline in self._inline_runtimes:
+                spec["stdin"] = f"{inline.decode()}\n{base64.b64encode(call).decode()}\n"
+                if self._folder is not None or len(json_bytes(spec)) <= SPEC_BYTES:
+                    specs.append(spec)
+                    break
+            else:
                 remedy = 'it needs the scopes blobs:read and blobs:write, or in a job "access": "project"'
                 specs.append(QuorateError(f"a call of {len(call)} bytes is too large for this token: {remedy}"))
-            else:
-                specs.append(spec)
         try:
             # The cluster may have evicted the runtime while no job needed it.
             store(client._transport, itertools.chain(self._shared, *trees.values()))

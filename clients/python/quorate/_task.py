@@ -24,6 +24,7 @@ from typing import Any
 import cloudpickle
 
 RUNTIME_FILE = ".quorate-runtime.zip"
+MODULE_FOLDER = "modules"
 CALL_FOLDER = ".quorate-call"
 RESULT_FILE = "quorate-result"
 
@@ -81,8 +82,8 @@ def dumps(value: object) -> bytes:
 def advice_on_loading(error: BaseException) -> str:
     if isinstance(error, ImportError):
         return (
-            "Install the modules that it needs on the runners, put them into the `inputs` of the executor's spec, or "
-            "send your own with cloudpickle.register_pickle_by_value(module)."
+            "Install the modules that it needs on the runners, or put them into the `inputs` of the executor's spec. "
+            "Those beside your script are sent, unless their names suggest secrets or the token cannot upload them."
         )
     if isinstance(error, AttributeError) and "__main__" in str(error):
         return "That object is pickled by its name in your main script. Move it to a module that runners can import."
@@ -116,6 +117,8 @@ def main() -> None:
     call = base64.b64decode(sys.stdin.readline()) or b"".join(map(read_piece, range(len(os.listdir(CALL_FOLDER)))))
     # The function may change the working directory and the environment, or fork.
     sys.path.insert(1, os.getcwd())
+    # An installed package comes first, because it also has its data and its compiled parts.
+    sys.path.append(os.path.join(os.path.abspath(RUNTIME_FILE), MODULE_FOLDER))
     path, pid = os.path.join(os.environ["QUORATE_OUTPUTS"], RESULT_FILE), os.getpid()
     failure, data = run_call(call)
     if os.getpid() == pid:

@@ -211,12 +211,29 @@ def test_nested_calls_get_the_files_of_their_parent(client: Client, tmp_path: Pa
     assert '"access": "project"' in message
 
 
-def test_works_with_a_token_that_cannot_upload(client: Client) -> None:
+def token_without_uploads(client: Client) -> str:
     request = {
         "name": os.urandom(8).hex(),
         "grants": [{"projects": ["team"], "scopes": ["jobs:read", "jobs:write"], "isolation": ["process"]}],
     }
-    team = Client(client.url, client.call("POST", "/v1/tokens", request)["token"])
+    return str(client.call("POST", "/v1/tokens", request)["token"])
+
+
+@pytest.mark.parametrize("can_upload", [True, False])
+def test_sends_the_modules_beside_the_script(client: Client, tmp_path: Path, can_upload: bool) -> None:
+    (tmp_path / "tools").mkdir()
+    (tmp_path / "tools/numbers.py").write_text("def answer(): import lazy; return lazy.ANSWER")
+    (tmp_path / "lazy.py").write_text("ANSWER = 42")
+    (tmp_path / "main.py").write_text("""
+import quorate
+from tools.numbers import answer
+print(quorate.Executor().submit(lambda: quorate.Executor().submit(answer).result()).result())""")
+    env = os.environ if can_upload else {**os.environ, "QUORATE_TOKEN": token_without_uploads(client)}
+    assert subprocess.check_output([sys.executable, tmp_path / "main.py"], env=env) == b"42\n"
+
+
+def test_works_with_a_token_that_cannot_upload(client: Client) -> None:
+    team = Client(client.url, token_without_uploads(client))
     with Executor(spec=SMALL, client=team) as executor:
         assert executor.submit(lambda: Executor(spec=SMALL).submit(abs, -3).result()).result() == 3
 

@@ -1,0 +1,100 @@
+"""Finds the modules beside the main script that a program uses."""
+
+from __future__ import annotations
+
+import importlib.util
+import logging
+import os
+import re
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+MODULE_BYTES = 16 * 1024 * 1024
+# How many files and folders are examined in one package.
+PACKAGE_ENTRIES = 20_000
+SHIPPED = ("quorate", "cloudpickle")
+LIKELY_SECRET = re.compile(r"(?:^|_)(?:secrets?|credentials?|passwords?|api_?keys?|local_settings)(?:$|_)", re.I)
+IMPORT_LINE = re.compile(rb"^[^#\n]*\bimport(?:_module)?\b[^#\n]*", re.MULTILINE)
+
+log = logging.getLogger("quorate")
+
+
+class TooLargeError(Exception):
+    pass
+
+
+def local_modules() -> dict[str, bytes]:
+    """Returns the sources by their relative paths.
+
+    A module counts if it is imported already, or if the script or another such module has a statement that imports it.
+    """
+    sources: dict[str, bytes] = {}
+    script = _main_script()
+    wanted = set(sys.modules.copy())
+    try:
+        folder = script.parent if script else Path.cwd()
+        unseen = {name.removesuffix(".py") for name in os.listdir(folder)}.difference(SHIPPED, ["__main__"])
+        wanted |= _imported_by(script.read_bytes()) if script else set()
+    except OSError:
+        return sources
+    while names := sorted(unseen & wanted):
+        unseen.difference_update(names)
+        for name in (name for name in names if name.isidentifier() and not LIKELY_SECRET.search(name)):
+            try:
+                found = _read_module(folder, name, MODULE_BYTES - sum(map(len, sources.values())))
+            except (OSError, TooLargeError) as error:
+                log.warning("the module %s is not sent with the calls: %s", name, error)
+            else:
+                sources.update(found)
+                wanted.update(*map(_imported_by, found.values()))
+    return sources
+
+
+def _main_script() -> Path | None:
+    """A notebook, `python -c` and `python -m` have none, and import from the working directory."""
+    main = sys.modules.get("__main__")
+    path = getattr(main, "__file__", None)
+    return Path(path).resolve() if path and getattr(main, "__spec__", None) is None and os.path.isfile(path) else None
+
+
+def _imported_by(source: bytes) -> set[str]:
+    """Also returns some words that are not modules. Parsing a large package would take seconds."""
+    return set(re.findall(r"\w+", b" ".join(IMPORT_LINE.findall(source)).decode(errors="replace")))
+
+
+def _read_module(folder: Path, name: str, room: int) -> dict[str, bytes]:
+    sources = {}
+    for path in _files_of(folder, name):
+        room -= path.stat().st_size
+        if room < 0:
+            raise TooLargeError(f"the modules have more than {MODULE_BYTES} bytes")
+        sources[path.relative_to(folder).as_posix()] = path.read_bytes()
+    return sources
+
+
+def _files_of(folder: Path, name: str) -> Iterator[Path]:
+    """Yields nothing if this program would import the module from another place."""
+    spec = None
+    with suppress(ImportError, ValueError):
+        spec = importlib.util.find_spec(name)
+    # A folder without `__init__.py` may hold data, unless it was imported.
+    if spec is None or (spec.origin is None and name not in sys.modules):
+        return
+    places = set(map(os.path.realpath, spec.submodule_search_locations or [spec.origin or ""]))
+    if os.path.realpath(folder / f"{name}.py") in places:
+        yield folder / f"{name}.py"
+    elif os.path.realpath(folder / name) in places:
+        yield from _package_files(folder / name)
+
+
+def _package_files(package: Path) -> Iterator[Path]:
+    entries = 0
+    for parent, folders, files in os.walk(package):
+        entries += len(folders) + len(files)
+        if entries > PACKAGE_ENTRIES:
+            raise TooLargeError(f"its folder has more than {PACKAGE_ENTRIES} entries")
+        folders[:] = [name for name in folders if name.isidentifier() and name != "__pycache__"]
+        paths = (Path(parent, name) for name in files if name.endswith(".py") and not name.startswith("."))
+        yield from filter(Path.is_file, paths)

@@ -1,0 +1,54 @@
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import quorate
+
+FILES = {
+    "imported.py": "def later():\n    from lazy import value",
+    "lazy.py": "",
+    "unused.py": "",
+    "credentials.py": "",
+    "package/__init__.py": "",
+    "package/inner/part.py": "",
+    "package/.env": "",
+    "package/key.pem": "",
+    "package/.git/hook.py": "",
+    "namespace/part.py": "",
+    "data/generate.py": "",
+    "large.py": "#" * 2000,
+    "sys.py": "",
+    ".env": "",
+    ".git/config": "",
+}
+SCRIPT = f"""
+import sys
+sys.path.append({str(Path(quorate.__file__).parents[1])!r})
+import imported, credentials, large, namespace.part  # but not unused
+from quorate import _modules
+_modules.MODULE_BYTES = 1000
+print(*sorted(_modules.local_modules()))
+import package
+def never(): from torch.utils import data
+"""
+IMPORTED = ["imported.py", "lazy.py", "namespace/part.py"]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "expected"),
+    [(["main.py"], [*IMPORTED, "package/__init__.py", "package/inner/part.py"]), (["-c", SCRIPT], IMPORTED)],
+    ids=["script", "interactive"],
+)
+def test_sends_only_the_sources_that_a_program_imports(
+    tmp_path: Path, arguments: list[str], expected: list[str]
+) -> None:
+    for name, text in {**FILES, "main.py": SCRIPT}.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    done = subprocess.run([sys.executable, *arguments], cwd=tmp_path, capture_output=True, text=True, check=True)
+    assert done.stdout.split() == expected
+    assert "the module large is not sent" in done.stderr
