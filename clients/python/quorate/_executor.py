@@ -27,6 +27,8 @@ T = TypeVar("T")
 
 RESERVED_FIELDS = ("command", "stdin", "workdir", "baseEnv", "group")
 NAME_CHARACTERS = 100
+# For a cluster that has no suitable runner yet, and for a token that may not ask for the capacity.
+ASSUMED_CAPACITY = 64
 
 # Their threads keep them alive.
 _dispatchers: weakref.WeakSet[Dispatcher] = weakref.WeakSet()
@@ -67,9 +69,15 @@ class Executor(concurrent.futures.Executor):
         self.group = group["id"]
         """The id of the group of its jobs."""
         self._pid = os.getpid()
+        self._count_workers: Callable[[], int] = lambda: max_workers or packer.capacity(client) or ASSUMED_CAPACITY
         self._dispatcher = Dispatcher(_patient(client), packer, group)
         _dispatchers.add(self._dispatcher)
         weakref.finalize(self, self._dispatcher.close)
+
+    @property
+    def _max_workers(self) -> int:
+        """Dask reads this attribute of the standard executors, and submits that many calls at a time."""
+        return self._count_workers()
 
     def submit(self, fn: Callable[..., T], /, *args: Any, **kwargs: Any) -> concurrent.futures.Future[T]:
         """Raises PicklingError if the call cannot be serialized. Waits while many bytes are still to be sent."""

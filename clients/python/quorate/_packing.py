@@ -177,6 +177,14 @@ class Packer:
         self._spec["inputs"] = {**inputs, "rootDigest": root}
         return RUNTIME_FILE in __file__ and parent.get("stdin", "").startswith("\n")
 
+    def capacity(self, client: Client) -> int | None:
+        """Returns how many of these jobs the runners and pools hold at once, or None if the cluster names no number."""
+        try:
+            answer = client.call("POST", "/v1/capacity", self._spec)
+        except QuorateError:
+            return None
+        return sum(platform["jobs"] for platform in answer["platforms"]) or None
+
     def pack(self, client: Client, calls: list[tuple[str, bytes]]) -> list[JobSpec | QuorateError]:
         """Returns a spec for each name and pickled call, after it has uploaded the large calls."""
         trees: dict[int, list[Blob]] = {}

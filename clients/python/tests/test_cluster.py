@@ -255,3 +255,20 @@ executor.submit(time.sleep, 600).result()
     finished = client.groups.wait(group)
     assert finished["lease"]["state"] == "expired"
     assert finished["counts"]["cancelled"] == 1
+
+
+def test_dask_and_joblib_see_the_whole_cluster(client: Client) -> None:
+    code = """
+import dask.base, joblib, pickle, quorate, quorate.joblib, threading
+for limit in (None, 1000):
+    executor = quorate.Executor(limit, spec={"resources": {"cpu": 0.25}})
+    with joblib.parallel_config(backend=quorate.joblib.Backend(executor)):
+        print(dask.base.get_scheduler(scheduler=executor).args[1], joblib.effective_n_jobs(-1))
+try:
+    parallel = joblib.Parallel(2, backend=quorate.joblib.Backend(executor), pre_dispatch=1)
+    parallel(joblib.delayed(id)(value) for value in [1, threading.Lock()])
+except pickle.PicklingError:
+    print("refused")"""
+    platforms = client.call("POST", "/v1/capacity", {"command": ["true"], "resources": {"cpu": 0.25}})["platforms"]
+    jobs = sum(platform["jobs"] for platform in platforms)
+    assert subprocess.check_output([sys.executable, "-c", code], text=True) == f"{jobs} {jobs}\n1000 1000\nrefused\n"

@@ -122,6 +122,7 @@ export const REQUIREMENTS = {
     'cloudpickle flit_core mypy ruff',
     'cloudpickle==3.1.3 flit_core==4.2.0 mypy==2.5.0 ruff==0.17.8',
   ),
+  pythonLibraries: python('dask joblib', 'dask==2026.11.0 joblib==1.6.0'),
   django: python('django', 'django==5.2.20'),
   tox: python('tox', 'tox==4.71.1'),
   nox: python('nox', 'nox==2026.12.24'),
