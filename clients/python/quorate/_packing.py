@@ -38,6 +38,7 @@ STDERR_LINES = 20
 VERSION = "{} {}.{}".format(sys.implementation.name, *sys.version_info)
 PROBE = 'import sys; print(sys.implementation.name + " %d.%d" % sys.version_info[:2])'
 # The first line of standard input is the runtime if the inputs lack it, and the second the call if it is small.
+# The third has the options of `_task.main`.
 BOOT = f"""import base64, os, runpy, sys
 path, data = os.path.abspath("{RUNTIME_FILE}"), base64.b64decode(sys.stdin.readline())
 if data:
@@ -136,10 +137,19 @@ def _blobs_of(call: bytes, inputs: bytes) -> list[Blob]:
     return [*pieces, folder, with_folder(inputs, CALL_FOLDER, folder)]
 
 
+def _threads_for(spec: JobSpec) -> int:
+    try:
+        return max(1, int(spec["resources"]["cpu"]))
+    except (LookupError, TypeError, ValueError, OverflowError):
+        # One processor is the default, and the cluster reports an invalid spec.
+        return 1
+
+
 class Packer:
     def __init__(self, client: Client, spec: JobSpec, python: str | None) -> None:
         pythons = [python] if python else [sys.executable, "python{}.{}".format(*sys.version_info), "python3"]
         self._spec: JobSpec = {"retention": "1d", **spec, "command": ["sh", "-c", SCRIPT, "sh", *pythons]}
+        self._threads = _threads_for(spec)
         self._inline_runtimes = [b""]
         """What standard input may begin with. A call gets the first that leaves room for it."""
         self._folder: bytes | None = None
@@ -195,8 +205,9 @@ class Packer:
                 tree = trees[len(specs)] = _blobs_of(call, self._folder)
                 spec["inputs"] = {**spec["inputs"], "rootDigest": tree[-1].name}
                 call = b""
+            options = json.dumps({"threads": self._threads})
             for inline in self._inline_runtimes:
-                spec["stdin"] = f"{inline.decode()}\n{base64.b64encode(call).decode()}\n"
+                spec["stdin"] = f"{inline.decode()}\n{base64.b64encode(call).decode()}\n{options}\n"
                 if self._folder is not None or len(json_bytes(spec)) <= SPEC_BYTES:
                     specs.append(spec)
                     break

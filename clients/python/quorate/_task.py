@@ -28,6 +28,9 @@ MODULE_FOLDER = "modules"
 CALL_FOLDER = ".quorate-call"
 RESULT_FILE = "quorate-result"
 
+# OpenBLAS, MKL, NumExpr and PyTorch follow the variable of OpenMP, and `joblib.cpu_count` that of loky.
+THREAD_VARIABLES = ("OMP_NUM_THREADS", "VECLIB_MAXIMUM_THREADS", "LOKY_MAX_CPU_COUNT")
+
 CACHED = type(functools.cache(len))
 NAMED_TYPES = [getattr(typing, name, None) for name in ("NewType", "ParamSpec", "TypeVarTuple")]
 
@@ -115,6 +118,9 @@ def read_piece(number: int) -> bytes:
 
 def main() -> None:
     call = base64.b64decode(sys.stdin.readline()) or b"".join(map(read_piece, range(len(os.listdir(CALL_FOLDER)))))
+    options = json.loads(sys.stdin.readline())
+    for name in THREAD_VARIABLES:
+        os.environ.setdefault(name, str(options["threads"]))
     # The function may change the working directory and the environment, or fork.
     sys.path.insert(1, os.getcwd())
     # An installed package comes first, because it also has its data and its compiled parts.

@@ -272,3 +272,9 @@ except pickle.PicklingError:
     platforms = client.call("POST", "/v1/capacity", {"command": ["true"], "resources": {"cpu": 0.25}})["platforms"]
     jobs = sum(platform["jobs"] for platform in platforms)
     assert subprocess.check_output([sys.executable, "-c", code], text=True) == f"{jobs} {jobs}\n1000 1000\nrefused\n"
+
+
+def test_a_call_knows_its_share_of_the_processors(executor: Executor) -> None:
+    assert executor.submit(lambda: __import__("joblib").cpu_count()).result() == 1
+    with Executor(spec={**SMALL, "env": {"OMP_NUM_THREADS": "3"}}) as other:
+        assert [one.submit(os.getenv, "OMP_NUM_THREADS").result() for one in (executor, other)] == ["1", "3"]

@@ -52,6 +52,15 @@ def test_a_refused_upload_fails_only_the_large_calls(node: FakeNode, packer: Pac
     assert [type(spec) for spec in specs] == [dict, ApiError]
 
 
+@pytest.mark.parametrize(("cpu", "threads"), [(0, 1), (2.5, 2), (8, 8)])
+def test_a_call_gets_a_thread_for_each_whole_processor(node: FakeNode, cpu: float, threads: int) -> None:
+    node.responses = [NONE_MISSING, NONE_MISSING]
+    client = Client(node.url)
+    (spec,) = Packer(client, {"resources": {"cpu": cpu}}, None).pack(client, [("call", b"")])
+    assert isinstance(spec, dict)
+    assert json.loads(spec["stdin"].splitlines()[2])["threads"] == threads
+
+
 def test_a_traceback_names_the_source_file() -> None:
     names: dict[str, Any] = {}
     exec(compile("def fail():\n    return (lambda: 1 / 0)()", "script.py", "exec"), names)
