@@ -1,8 +1,13 @@
-"""The threads of an executor: they submit and cancel jobs, follow their events, explain waits and fetch results."""
+"""The threads of an executor: they submit and cancel jobs, follow their events, explain waits and fetch results.
+
+A warm job has a further thread, which sends it calls and receives their values. That connection only saves time: a job
+that ends for any reason stores its last result as every job does, and the call is concluded from that.
+"""
 
 from __future__ import annotations
 
 import logging
+import pickle
 import queue
 import threading
 import time
@@ -13,12 +18,15 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import Any, cast
 
+from ._channel import Channel
 from ._client import Client
 from ._errors import ApiError, QuorateError
-from ._future import Call
+from ._future import Call, WarmJob
 from ._jobs import BATCH_JOBS, FINAL_STATES
 from ._lease import renew_until
-from ._packing import Packer, read_result
+from ._packing import Packer, load_result, read_result
+from ._reuse import Reuse
+from ._transport import NETWORK_ERRORS
 from ._waits import why_blocked
 from .types import Group, JobSpec
 
@@ -26,6 +34,8 @@ FETCHERS = 4
 EXPLAIN_SECONDS = 5.0
 # The thread that follows events ends with the group, which a job that is being stopped can delay.
 THREAD_END_SECONDS = 1.0
+# How long a warm job keeps its processors for a further call. The job itself waits for `_task.SILENT_SECONDS`.
+IDLE_SECONDS = 0.5
 STARTED_STATES = ("assigned", "running")
 # Each pickled call has a copy of its function and arguments, and a program can make them faster than they are sent.
 UNSENT_BYTES = 64 * 1024 * 1024
@@ -38,10 +48,11 @@ class Cancellation(CancelledError):
 
 
 class Dispatcher:
-    def __init__(self, client: Client, packer: Packer, group: Group) -> None:
+    def __init__(self, client: Client, packer: Packer, group: Group, reuse: Reuse) -> None:
         self._client = client
         self._packer = packer
         self._group = group
+        self._reuse = reuse
         self._changed = threading.Condition()
         self._open: dict[Call, None] = {}
         """All calls that are not done, in their order."""
@@ -51,7 +62,7 @@ class Dispatcher:
         self._unsent_bytes = 0
         self._sending: set[Call] = set()
         self._live: dict[str, Call] = {}
-        """By job, until the job is final."""
+        """By job, until the job is final or has sent the value."""
         self._early: dict[str, str] = {}
         """The states of jobs that started or ended before the response to their batch."""
         self._to_cancel: deque[Call] = deque()
@@ -80,10 +91,15 @@ class Dispatcher:
                 raise BrokenExecutor(f"the executor has failed: {self._broken}") from self._broken
             if self._closing:
                 raise RuntimeError("cannot schedule new futures after shutdown")
-            self._open[call] = self._unsent[call] = None
-            self._unsent_bytes += len(data)
-            self._changed.notify_all()
+            self._open[call] = None
+            self._enqueue(self._reuse.hold(call))
         return call
+
+    def _enqueue(self, calls: list[Call]) -> None:
+        """Each of them will get a job. The caller holds the lock."""
+        self._unsent.update(dict.fromkeys(calls))
+        self._unsent_bytes += sum(len(call.data) for call in calls)
+        self._changed.notify_all()
 
     def close(self) -> None:
         """The threads end when all calls are done."""
@@ -100,6 +116,7 @@ class Dispatcher:
     def terminate(self) -> None:
         with self._changed:
             self._closing = self._is_terminated = True
+            self._reuse.pause()
             self._unsent.clear()
             calls = list(self._open)
             self._changed.notify_all()
@@ -128,6 +145,7 @@ class Dispatcher:
         with self._changed:
             self._broken = self._broken or error
             self._closing = True
+            self._reuse.pause()
             self._unsent.clear()
             calls = list(self._open)
             self._changed.notify_all()
@@ -156,16 +174,26 @@ class Dispatcher:
         call.leave_queue()
         with self._changed:
             self._open.pop(call, None)
-            self._live.pop(call.job or "", None)
+            # The data of a call that is terminated during its submission is still in use.
+            if call not in self._sending:
+                call.data = b""
+            if self._live.get(call.job or "") is call:
+                del self._live[call.job or ""]
+            if call.warm is not None and not call.warm.is_idle:
+                self._reuse.close(call.warm)
+            self._reuse.on_progress()
             self._changed.notify_all()
 
     def _withdraw(self, call: Call) -> bool:
         with self._changed:
             self._changed.wait_for(lambda: call not in self._sending or self._broken is not None)
+            if call.running():
+                return False
             if call in self._unsent:
                 del self._unsent[call]
                 self._unsent_bytes -= len(call.data)
-                call.data = b""
+                call.is_unwanted = True
+            elif self._reuse.withdraw(call):
                 call.is_unwanted = True
             if call.job is None:
                 return call.is_unwanted
@@ -214,6 +242,11 @@ class Dispatcher:
             while self._open or self._settling or not self._closing:
                 if self._to_cancel:
                     return partial(self._cancel, self._to_cancel.popleft())
+                if not self._unsent:
+                    if self._reuse.needs_capacity():
+                        return self._measure
+                    if starting := self._reuse.start_jobs(len(self._live)):
+                        self._enqueue(starting)
                 if self._unsent:
                     calls = [self._unsent.popitem(last=False)[0] for _ in range(min(BATCH_JOBS, len(self._unsent)))]
                     self._unsent_bytes -= sum(len(call.data) for call in calls)
@@ -223,6 +256,14 @@ class Dispatcher:
                 self._changed.wait()
         return None
 
+    def _measure(self) -> None:
+        capacity = self._packer.capacity(self._client)
+        with self._changed:
+            if capacity is None:
+                self._enqueue(self._reuse.pause())
+            else:
+                self._reuse.set_capacity(capacity)
+
     def _cancel(self, call: Call) -> None:
         if not call.running() and not call.done() and self._withdraw(call):
             self._settle(call, None, Cancellation())
@@ -231,8 +272,10 @@ class Dispatcher:
         sent: list[Call] = []
         specs: list[JobSpec] = []
         refused: list[tuple[Call, QuorateError]] = []
-        for call, spec in zip(calls, self._packer.pack(self._client, [(call.name, call.data) for call in calls])):
-            call.data = b""
+        for call, spec in zip(calls, self._packer.pack(self._client, calls)):
+            # A call of a warm job may have to be submitted again.
+            if call.warm is None:
+                call.data = b""
             if isinstance(spec, QuorateError):
                 refused.append((call, spec))
             else:
@@ -254,6 +297,8 @@ class Dispatcher:
     def _on_submitted(self, call: Call, job: str) -> None:
         with self._changed:
             call.job = job
+            if call.warm is not None:
+                call.warm.id = job
             self._live[job] = call
             state = self._early.get(job)
         if state is not None:
@@ -263,13 +308,74 @@ class Dispatcher:
         """`state` is one in which the job has started or ended."""
         with self._changed:
             call = self._live.get(job) if state in STARTED_STATES else self._live.pop(job, None)
+            self._reuse.on_progress()
+            if state not in STARTED_STATES:
+                self._reuse.on_ended(job)
+                self._changed.notify_all()
             if call is None:
                 self._early[job] = state
                 return
+            if state == "running" and call.warm is not None and not call.warm.has_thread:
+                call.leave_queue()
+                self._start_serving(job, call.warm)
         if state != "cancelled":
             call.leave_queue()
         if state not in STARTED_STATES:
             self._ended.put((call, job, state))
+
+    def _start_serving(self, id: str, job: WarmJob) -> None:
+        job.has_thread = True
+        thread = self._thread_for(partial(self._serve, id, job))
+        self._threads = [*(other for other in self._threads if other.is_alive()), thread]
+        try:
+            thread.start()
+        except RuntimeError:
+            # Python is exiting, or the process has too many threads.
+            self._threads.pop()
+            self._enqueue(self._reuse.pause())
+
+    def _serve(self, id: str, job: WarmJob) -> None:
+        try:
+            with closing(Channel(self._client._transport, id)) as channel:
+                while self._on_value(id, job, channel.receive()) and (call := self._next_call(id, job)):
+                    channel.send(call)
+                channel.end_job()
+        except (QuorateError, *NETWORK_ERRORS) as error:
+            log.debug("the connection to job %s has ended: %s", id, error)
+        finally:
+            with self._changed:
+                self._reuse.close(job)
+                self._changed.notify_all()
+
+    def _on_value(self, id: str, job: WarmJob, data: bytes) -> bool:
+        """Returns False if the job or its call has ended meanwhile."""
+        with self._changed:
+            call = self._live.pop(id, None)
+            if call is None:
+                return False
+            job.is_idle = True
+        try:
+            value = pickle.loads(data)
+        except BaseException as error:
+            self._settle(call, None, error)
+        else:
+            self._settle(call, value, None)
+        return True
+
+    def _next_call(self, id: str, job: WarmJob) -> bytes | None:
+        ends = time.monotonic() + IDLE_SECONDS
+        with self._changed:
+            while self._reuse.is_open(job) and (self._open or not self._closing):
+                # A call that is about to be cancelled must not start.
+                if not self._to_cancel and (call := self._reuse.take(job)):
+                    self._live[id] = call
+                    call.leave_queue()
+                    return call.data
+                if not self._changed.wait(ends - time.monotonic()):
+                    break
+            self._reuse.close(job)
+            self._changed.notify_all()
+        return None
 
     def _follow(self) -> None:
         group = self._group["id"]
@@ -288,7 +394,7 @@ class Dispatcher:
     def _read_jobs(self) -> None:
         """Catches up on events that were lost, or that follow the last one of the group."""
         with self._changed:
-            unseen = set(self._live)
+            unseen = self._reuse.open_ids().union(self._live)
         for job in self._client.jobs.all(group=self._group["id"]):
             unseen.discard(job["id"])
             if job["state"] in (*STARTED_STATES, *FINAL_STATES):
@@ -304,6 +410,10 @@ class Dispatcher:
         reported: set[str] = set()
         while not self._finished.wait(EXPLAIN_SECONDS):
             with self._changed:
+                if self._reuse.is_stalled() and any(call.running() for call in self._live.values()):
+                    self._enqueue(self._reuse.release())
+                # The capacity may have grown.
+                self._changed.notify_all()
                 # All calls request the same, so the oldest stands for the others.
                 job = next(iter(self._live), None)
             # The other threads report an unreachable cluster.
@@ -326,7 +436,21 @@ class Dispatcher:
             self._settle(call, None, Cancellation())
             return
         try:
-            value, failure = read_result(self._client, job, state)
+            result = read_result(self._client, job, state)
+            if result is not None and result.is_abandoned:
+                with self._changed:
+                    self._enqueue(self._reuse.pause())
+            if result is not None and call.warm is not None and result.number != call.warm.number:
+                self._submit_again(call)
+                return
+            value, failure = load_result(self._client, job, state, result)
         except BaseException as error:
             value, failure = None, error
         self._settle(call, value, failure)
+
+    def _submit_again(self, call: Call) -> None:
+        """Its warm job has ended before the call arrived, or has lost the machine."""
+        with self._changed:
+            if call in self._open and not self._is_terminated and self._broken is None:
+                call.job = call.warm = None
+                self._enqueue([call])

@@ -21,6 +21,7 @@ from ._dispatcher import Dispatcher
 from ._future import Call
 from ._lease import DEFAULT_LEASE, create_with_lease
 from ._packing import Packer, pickle_call
+from ._reuse import Reuse, allows_reuse
 from .types import GroupSpec, JobSpec
 
 T = TypeVar("T")
@@ -37,10 +38,11 @@ if hasattr(os, "register_at_fork"):
 
 
 class Executor(concurrent.futures.Executor):
-    """Runs each call as a job of one group.
+    """Runs calls in the jobs of one group.
 
     `max_workers` limits how many run at a time. `spec` has further fields of the jobs, such as `resources`, `image` or
     `timeout`. `python` is the interpreter on the runners, which must have the same minor version as this one.
+    With `reuse=False`, each call has its own job and interpreter, however many there are.
     """
 
     def __init__(
@@ -51,6 +53,7 @@ class Executor(concurrent.futures.Executor):
         python: str | None = None,
         lease: str | None = DEFAULT_LEASE,
         client: Client | None = None,
+        reuse: bool = True,
     ) -> None:
         if max_workers is not None and max_workers <= 0:
             raise ValueError("max_workers must be greater than 0")
@@ -70,7 +73,9 @@ class Executor(concurrent.futures.Executor):
         """The id of the group of its jobs."""
         self._pid = os.getpid()
         self._count_workers: Callable[[], int] = lambda: max_workers or packer.capacity(client) or ASSUMED_CAPACITY
-        self._dispatcher = Dispatcher(_patient(client), packer, group)
+        # Without a lease, the calls are meant to outlive this program, so none may wait here.
+        policy = Reuse(max_workers) if reuse and lease is not None and allows_reuse(spec) else Reuse.never()
+        self._dispatcher = Dispatcher(_patient(client), packer, group, policy)
         _dispatchers.add(self._dispatcher)
         weakref.finalize(self, self._dispatcher.close)
 
@@ -104,7 +109,7 @@ class Executor(concurrent.futures.Executor):
     ) -> Iterator[T]:
         """Yields the results in the order of the items. A timeout or an exception cancels the calls that wait.
 
-        Each job handles `chunksize` items. At most `buffersize` jobs are ahead of the results that were read.
+        Each call handles `chunksize` items. At most `buffersize` calls are ahead of the results that were read.
         """
         if chunksize < 1 or (buffersize is not None and buffersize < 1):
             raise ValueError("chunksize and buffersize must be at least 1")

@@ -3,17 +3,30 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
+from dataclasses import dataclass
 from typing import Any
 
 
+@dataclass(eq=False)
+class WarmJob:
+    """A job that waits for further calls after the one in its spec."""
+
+    id: str | None = None
+    number: int = 0
+    """The position of its latest call."""
+    has_thread: bool = False
+    is_idle: bool = False
+
+
 class Call(Future[Any]):
-    """The future of one job. `withdraw` returns whether it has kept that job from starting."""
+    """The future of one call. `withdraw` returns whether it has kept that call from starting."""
 
     def __init__(self, name: str, data: bytes, withdraw: Callable[[Call], bool]) -> None:
         super().__init__()
         self.name = name
         self.data = data
         self.job: str | None = None
+        self.warm: WarmJob | None = None
         self.is_unwanted = False
         """Whether the cluster was asked to cancel its job."""
         self._withdraw = withdraw

@@ -22,8 +22,9 @@ from typing import Any
 from ._client import Client
 from ._errors import ApiError, JobError, QuorateError, RemoteError
 from ._files import SMALL_BLOB_BYTES, store
+from ._future import Call
 from ._modules import local_modules
-from ._task import CALL_FOLDER, MODULE_FOLDER, RESULT_FILE, RUNTIME_FILE, Pickler, dumps
+from ._task import CALL_FOLDER, MODULE_FOLDER, RESULT_FILE, RUNTIME_FILE, Pickler, Result, dumps
 from ._transport import json_bytes
 from ._trees import Blob, blob_of, with_files, with_folder
 from .types import JobSpec
@@ -195,25 +196,26 @@ class Packer:
             return None
         return sum(platform["jobs"] for platform in answer["platforms"]) or None
 
-    def pack(self, client: Client, calls: list[tuple[str, bytes]]) -> list[JobSpec | QuorateError]:
-        """Returns a spec for each name and pickled call, after it has uploaded the large calls."""
+    def pack(self, client: Client, calls: list[Call]) -> list[JobSpec | QuorateError]:
+        """Returns a spec for each call, after it has uploaded the large ones."""
         trees: dict[int, list[Blob]] = {}
         specs: list[JobSpec | QuorateError] = []
-        for name, call in calls:
-            spec: JobSpec = {"name": name, **self._spec}
-            if len(call) > INLINE_CALL_BYTES and self._folder is not None:
-                tree = trees[len(specs)] = _blobs_of(call, self._folder)
+        for call in calls:
+            spec: JobSpec = {"name": call.name, **self._spec}
+            data = call.data
+            if len(data) > INLINE_CALL_BYTES and self._folder is not None:
+                tree = trees[len(specs)] = _blobs_of(data, self._folder)
                 spec["inputs"] = {**spec["inputs"], "rootDigest": tree[-1].name}
-                call = b""
-            options = json.dumps({"threads": self._threads})
+                data = b""
+            options = json.dumps({"threads": self._threads, "is_warm": call.warm is not None})
             for inline in self._inline_runtimes:
-                spec["stdin"] = f"{inline.decode()}\n{base64.b64encode(call).decode()}\n{options}\n"
+                spec["stdin"] = f"{inline.decode()}\n{base64.b64encode(data).decode()}\n{options}\n"
                 if self._folder is not None or len(json_bytes(spec)) <= SPEC_BYTES:
                     specs.append(spec)
                     break
             else:
                 remedy = 'it needs the scopes blobs:read and blobs:write, or in a job "access": "project"'
-                specs.append(QuorateError(f"a call of {len(call)} bytes is too large for this token: {remedy}"))
+                specs.append(QuorateError(f"a call of {len(data)} bytes is too large for this token: {remedy}"))
         try:
             # The cluster may have evicted the runtime while no job needed it.
             store(client._transport, itertools.chain(self._shared, *trees.values()))
@@ -223,20 +225,25 @@ class Packer:
         return specs
 
 
-def read_result(client: Client, id: str, state: str) -> tuple[Any, BaseException | None]:
-    """Returns the value or the exception of a final job. It unpickles, so `id` must be a job of this executor."""
-    if state in ("succeeded", "failed"):
-        try:
-            line, _, data = client.files.read(id, RESULT_FILE).partition(b"\n")
-        except ApiError as error:
-            if error.code != "notFound":
-                raise
-        else:
-            failure = json.loads(line) if line else None
-            if failure is not None:
-                return None, _load_exception(f"in job {id}\n{failure.rstrip()}", data)
-            if state == "succeeded":
-                return pickle.loads(data), None
+def read_result(client: Client, id: str, state: str) -> Result | None:
+    """Returns what a final job has stored, if anything."""
+    if state not in ("succeeded", "failed"):
+        return None
+    try:
+        line, _, data = client.files.read(id, RESULT_FILE).partition(b"\n")
+    except ApiError as error:
+        if error.code != "notFound":
+            raise
+        return None
+    return Result(**json.loads(line), data=data) if line else None
+
+
+def load_result(client: Client, id: str, state: str, result: Result | None) -> tuple[Any, BaseException | None]:
+    """Returns the value or the exception of a call. It unpickles, so `id` must be a job of this executor."""
+    if result is not None and result.failure is not None:
+        return None, _load_exception(f"in job {id}\n{result.failure.rstrip()}", result.data)
+    if result is not None and state == "succeeded":
+        return pickle.loads(result.data), None
     return None, _job_error(client, id)
 
 

@@ -1,7 +1,7 @@
 """The program of an executor's job, which runs as `__main__.py` of an archive with this package and cloudpickle.
 
-It imports nothing else of the package, because most calls do not need it. The result is a line of JSON followed by a
-pickle: `null` and the value, or the traceback and the exception.
+It imports nothing else of the package, because most calls do not need it. The formats are described in
+docs/internals/formats.md#calls-of-the-python-executor.
 """
 
 from __future__ import annotations
@@ -13,13 +13,16 @@ import json
 import marshal
 import os
 import pickle
+import select
+import struct
 import sys
+import time
 import traceback
 import typing
 import weakref
 from contextlib import suppress
 from types import CodeType
-from typing import Any
+from typing import Any, NamedTuple
 
 import cloudpickle
 
@@ -27,6 +30,13 @@ RUNTIME_FILE = ".quorate-runtime.zip"
 MODULE_FOLDER = "modules"
 CALL_FOLDER = ".quorate-call"
 RESULT_FILE = "quorate-result"
+PIPE_FOLDER = "quorate-calls"
+
+LENGTH = struct.Struct(">Q")
+PIPE_BYTES = 64 * 1024
+# A warm job then returns its processors, so that the scheduler can give them to another queue or project.
+WARM_SECONDS = 10.0
+SILENT_SECONDS = 3.0
 
 # OpenBLAS, MKL, NumExpr and PyTorch follow the variable of OpenMP, and `joblib.cpu_count` that of loky.
 THREAD_VARIABLES = ("OMP_NUM_THREADS", "VECLIB_MAXIMUM_THREADS", "LOKY_MAX_CPU_COUNT")
@@ -116,6 +126,88 @@ def read_piece(number: int) -> bytes:
         return piece.read()
 
 
+class Result(NamedTuple):
+    """How the latest call of a job has ended."""
+
+    number: int | None
+    """The position of the call in its job. None: this attempt has run no call."""
+    failure: str | None = None
+    data: bytes = b""
+    is_abandoned: bool = False
+    """Whether the job has waited in vain for its client to connect."""
+
+    def encode(self) -> list[bytes]:
+        head = {"number": self.number, "failure": self.failure, "is_abandoned": self.is_abandoned}
+        return [json.dumps(head).encode(), b"\n", self.data]
+
+
+class Pipes:
+    """Both pipes are open for reading and writing, so a client that is gone shows only as a TimeoutError."""
+
+    def __init__(self) -> None:
+        name = "-".join([PIPE_FOLDER, os.environ["QUORATE_JOB_ID"], os.environ["QUORATE_ATTEMPT"]])
+        folder = os.path.join(os.environ["TMPDIR"], name)
+        os.mkdir(folder, 0o700)
+        # The relay starts when the second one exists.
+        self._calls = self._create(os.path.join(folder, "calls"))
+        self._results = self._create(os.path.join(folder, "results"))
+
+    @staticmethod
+    def _create(path: str) -> int:
+        os.mkfifo(path)
+        return os.open(path, os.O_RDWR | os.O_NONBLOCK)
+
+    def exchange(self, value: bytes) -> bytes:
+        """Sends a pickled value, and returns the next call. That is empty if the client has no more."""
+        unsent = memoryview(LENGTH.pack(len(value)) + value)
+        while unsent:
+            if not select.select([], [self._results], [], SILENT_SECONDS)[1]:
+                raise TimeoutError
+            unsent = unsent[os.write(self._results, unsent[:PIPE_BYTES]) :]
+        return self._read(*LENGTH.unpack(self._read(LENGTH.size)))
+
+    def _read(self, length: int) -> bytes:
+        data = bytearray()
+        while len(data) < length:
+            if not select.select([self._calls], [], [], SILENT_SECONDS)[0]:
+                raise TimeoutError
+            data += os.read(self._calls, length - len(data))
+        return bytes(data)
+
+
+def surroundings(work: str, outputs: str) -> object:
+    """What a call must leave unchanged for another call to follow it. A new object stands for an unknown state."""
+    try:
+        return os.getpid(), os.getcwd(), set(os.listdir(work)) - {"__pycache__"}, os.listdir(outputs)
+    except OSError:
+        return object()
+
+
+def run_calls(call: bytes, outputs: str) -> Result | None:
+    """Runs the call of a warm job and those that follow. Returns the last result, unless the client has confirmed it."""
+    # The client may have the result of this call already. It submits again whichever call the lost attempt was running.
+    if os.environ["QUORATE_ATTEMPT"] != "1":
+        return Result(None)
+    try:
+        pipes = Pipes()
+    except (OSError, KeyError):
+        return Result(0, *run_call(call), is_abandoned=True)
+    work = os.getcwd()
+    initial = surroundings(work, outputs)
+    ends = time.monotonic() + WARM_SECONDS
+    number = 0
+    while call:
+        failure, data = run_call(call)
+        if failure is not None or time.monotonic() >= ends or surroundings(work, outputs) != initial:
+            return Result(number, failure, data)
+        try:
+            call = pipes.exchange(data)
+        except OSError:
+            return Result(number, None, data, is_abandoned=number == 0)
+        number += 1
+    return None
+
+
 def main() -> None:
     call = base64.b64decode(sys.stdin.readline()) or b"".join(map(read_piece, range(len(os.listdir(CALL_FOLDER)))))
     options = json.loads(sys.stdin.readline())
@@ -125,12 +217,14 @@ def main() -> None:
     sys.path.insert(1, os.getcwd())
     # An installed package comes first, because it also has its data and its compiled parts.
     sys.path.append(os.path.join(os.path.abspath(RUNTIME_FILE), MODULE_FOLDER))
-    path, pid = os.path.join(os.environ["QUORATE_OUTPUTS"], RESULT_FILE), os.getpid()
-    failure, data = run_call(call)
+    outputs, pid = os.environ["QUORATE_OUTPUTS"], os.getpid()
+    result = run_calls(call, outputs) if options["is_warm"] else Result(0, *run_call(call))
+    if result is None:
+        return
     if os.getpid() == pid:
-        with open(path, "wb") as result:
-            result.writelines([json.dumps(failure).encode(), b"\n", data])
-    sys.exit(failure)
+        with open(os.path.join(outputs, RESULT_FILE), "wb") as file:
+            file.writelines(result.encode())
+    sys.exit(result.failure)
 
 
 if __name__ == "__main__":

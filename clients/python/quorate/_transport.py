@@ -14,6 +14,7 @@ import time
 import weakref
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any, TypeVar, cast
 from urllib.parse import quote, urlencode, urlsplit
@@ -156,7 +157,7 @@ class Transport:
         try:
             connection.sock.settimeout(self.timeouts.answer + request.waits)
             response = _exchange(connection, request, target, headers)
-            if response.status // 100 != 2:
+            if response.status // 100 != 2 and response.status != HTTPStatus.SWITCHING_PROTOCOLS:
                 with response:
                     raise ApiError(_problem_of(response))
             return use(url, connection, response)

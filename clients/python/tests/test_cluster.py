@@ -18,7 +18,7 @@ from typing import Any
 import cloudpickle
 import pytest
 
-from quorate import ApiError, Client, Executor, JobError, QuorateError, RemoteError
+from quorate import ApiError, Client, Executor, JobError, QuorateError, RemoteError, _reuse
 from quorate.types import JobSpec
 
 SMALL: JobSpec = {"resources": {"cpu": 0.1}}
@@ -278,3 +278,50 @@ def test_a_call_knows_its_share_of_the_processors(executor: Executor) -> None:
     assert executor.submit(lambda: __import__("joblib").cpu_count()).result() == 1
     with Executor(spec={**SMALL, "env": {"OMP_NUM_THREADS": "3"}}) as other:
         assert [one.submit(os.getenv, "OMP_NUM_THREADS").result() for one in (executor, other)] == ["1", "3"]
+
+
+@pytest.fixture
+def serial(monkeypatch: pytest.MonkeyPatch) -> Iterator[Executor]:
+    monkeypatch.setattr(_reuse, "FEW_CALLS", 0)
+    monkeypatch.setattr(_reuse, "PAUSE_SECONDS", 0)
+    with Executor(1, spec=SMALL) as executor:
+        yield executor
+
+
+def test_calls_share_a_job_and_its_log(client: Client, serial: Executor) -> None:
+    def work(number: int, data: bytes) -> tuple[str, bytes]:
+        print(f"call {number}")
+        return os.environ["QUORATE_JOB_ID"], data * 5
+
+    # These sizes need each of the three encodings of the length of a frame.
+    values = [os.urandom(size) for size in [0, 1000, 200_000] * 4]
+    # On a stalled machine, a job may end before its client has connected.
+    for _ in range(5):
+        futures = [serial.submit(work, number, data) for number, data in enumerate(values)]
+        jobs, results = zip(*(future.result() for future in futures))
+        assert list(results) == [data * 5 for data in values]
+        assert list(jobs) == [getattr(future, "job", None) for future in futures]
+        if len(set(jobs)) < len(jobs):
+            break
+    assert len(set(jobs)) < len(jobs)
+    assert b"call 11\n" in b"".join(chunk.data for chunk in client.jobs.logs(jobs[-1], follow=True))
+    assert client.jobs.get(jobs[-1])["state"] == "succeeded"
+
+
+def test_a_call_that_fails_or_leaves_files_affects_no_other(client: Client, serial: Executor) -> None:
+    def save() -> str:
+        Path(os.environ["QUORATE_OUTPUTS"], "saved").write_text("text")
+        return os.environ["QUORATE_JOB_ID"]
+
+    before = serial.submit(abs, -1)
+    crashed = serial.submit(lambda: os.kill(os.getpid(), signal.SIGKILL))
+    folders = [serial.submit(os.mkdir, "folder") for _ in range(2)]
+    serial.submit(int)
+    raised = serial.submit(int, "no number")
+    saved = serial.submit(save)
+    after = serial.submit(abs, -2)
+    assert client.files.read(saved.result(), "saved") == b"text"
+    assert [future.result() for future in (before, *folders, after)] == [1, None, None, 2]
+    assert isinstance(raised.exception(), ValueError)
+    with pytest.raises(JobError, match="SIGKILL"):
+        crashed.result()

@@ -17,13 +17,15 @@ from quorate import ApiError, Event, UnreachableError, _dispatcher
 from quorate._dispatcher import Dispatcher
 from quorate._executor import _join
 from quorate._future import Call
+from quorate._reuse import Reuse
+from quorate._task import Result
 
 
 class FakeCluster:
     """Stands for the client and the packer. The job of a call has its name as id and as result."""
 
-    def __init__(self) -> None:
-        self.jobs = self.groups = self.files = self
+    def __init__(self, reuse: Reuse | None = None) -> None:
+        self.jobs = self.groups = self.files = self._transport = self
         self.feed: queue.Queue[Event | Exception] = queue.Queue()
         self.batches: queue.Queue[list[str]] = queue.Queue()
         self.answers = threading.Semaphore(0)
@@ -31,10 +33,11 @@ class FakeCluster:
         self.on_cancel: Callable[[str], None] = lambda _: None
         self.job: dict[str, object] = {}
         self.listed: list[dict[str, str]] = []
+        self.results: dict[str, Result] = {}
         self.read_jobs: list[str] = []
         self.explanations: queue.Queue[dict[str, object]] = queue.Queue()
         fake = cast(Any, self)
-        self.dispatcher = Dispatcher(fake, fake, cast(Any, {"id": "group", "index": 1}))
+        self.dispatcher = Dispatcher(fake, fake, cast(Any, {"id": "group", "index": 1}), reuse or Reuse.never())
 
     def start(self, name: str) -> Call:
         """Returns while the batch waits for `answers`."""
@@ -46,8 +49,8 @@ class FakeCluster:
         self.feed.put(Event("1", kind, subject, {"state": state}))
         self.feed.join()
 
-    def pack(self, _client: object, calls: list[tuple[str, bytes]]) -> list[dict[str, str]]:
-        return [{"name": name} for name, _ in calls]
+    def pack(self, _client: object, calls: list[Call]) -> list[dict[str, str]]:
+        return [{"name": call.name} for call in calls]
 
     def submit_all(self, specs: list[dict[str, str]]) -> list[dict[str, str]]:
         self.batches.put([spec["name"] for spec in specs])
@@ -64,7 +67,7 @@ class FakeCluster:
 
     def read(self, job: str, _path: str) -> bytes:
         self.read_jobs.append(job)
-        return b"null\n" + pickle.dumps(job)
+        return b"".join(self.results.get(job, Result(0, None, pickle.dumps(job))).encode())
 
     def finish(self, call: Call) -> None:
         self.answers.release()

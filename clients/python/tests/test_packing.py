@@ -11,8 +11,9 @@ import pytest
 from conftest import FakeNode, response
 
 from quorate import ApiError, Client, RemoteError
-from quorate._packing import Packer, pickle_call, read_result, runtime
-from quorate._task import run_call
+from quorate._future import Call
+from quorate._packing import Packer, load_result, pickle_call, runtime
+from quorate._task import Result, run_call
 
 NONE_MISSING = response({"missing": []})
 LARGE = random.Random(1).randbytes(1_000_000)
@@ -29,9 +30,13 @@ def packer(node: FakeNode) -> Packer:
     return Packer(Client(node.url), {}, None)
 
 
+def call_of(data: bytes) -> Call:
+    return Call("call", data, lambda _: False)
+
+
 def blobs_of(node: FakeNode, packer: Packer, call: bytes) -> set[str]:
     node.responses = [NONE_MISSING]
-    packer.pack(Client(node.url), [("call", call)])
+    packer.pack(Client(node.url), [call_of(call)])
     return set(json.loads(node.received[-1].body)["names"])
 
 
@@ -48,7 +53,7 @@ def test_checks_that_the_cluster_still_has_the_runtime(node: FakeNode, packer: P
 
 def test_a_refused_upload_fails_only_the_large_calls(node: FakeNode, packer: Packer) -> None:
     node.responses = [response({"code": "storageFull", "detail": "full"}, 507)]
-    specs = packer.pack(Client(node.url), [("small", b"small"), ("large", LARGE)])
+    specs = packer.pack(Client(node.url), [call_of(b"small"), call_of(LARGE)])
     assert [type(spec) for spec in specs] == [dict, ApiError]
 
 
@@ -56,7 +61,7 @@ def test_a_refused_upload_fails_only_the_large_calls(node: FakeNode, packer: Pac
 def test_a_call_gets_a_thread_for_each_whole_processor(node: FakeNode, cpu: float, threads: int) -> None:
     node.responses = [NONE_MISSING, NONE_MISSING]
     client = Client(node.url)
-    (spec,) = Packer(client, {"resources": {"cpu": cpu}}, None).pack(client, [("call", b"")])
+    (spec,) = Packer(client, {"resources": {"cpu": cpu}}, None).pack(client, [call_of(b"")])
     assert isinstance(spec, dict)
     assert json.loads(spec["stdin"].splitlines()[2])["threads"] == threads
 
@@ -69,8 +74,8 @@ def test_a_traceback_names_the_source_file() -> None:
 
 
 def test_an_exception_that_is_false_is_no_success(node: FakeNode) -> None:
-    node.responses = [response(b'"Errors"\n' + pickle.dumps(Errors()))]
-    assert isinstance(read_result(Client(node.url), "a", "failed")[1], RemoteError)
+    result = Result(0, "Errors", pickle.dumps(Errors()))
+    assert isinstance(load_result(Client(node.url), "a", "failed", result)[1], RemoteError)
 
 
 SCRIPT = """
