@@ -3,6 +3,7 @@ import { checkInput } from '../base/check-input.ts';
 import { Rejection } from '../base/errors.ts';
 import { fieldPath, text } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
+import { omitNullLists } from '../base/omit-null-lists.ts';
 import { type BatchLineSpec, batchLineSchema } from './batch-line.ts';
 import { expectInputsFit, inputsSchema, relativePathUpTo } from './files.ts';
 import { expectIsolationFits } from './isolation.ts';
@@ -18,14 +19,16 @@ const variableName = text.regex(/^[^=]+$/, 'must be the name of a variable, with
  * machine and the runners of all versions accept it. Actions of remote execution have such specs, so any job that the
  * API returns may have one. The caller limits its size.
  */
-export const largeSpecSchema = jobSpecSchema.extend({
-  command: z.array(text).describe(command.description ?? ''),
-  env: replacing(env, z.record(variableName, text)),
-  workdir: replacing(workdir, path),
-  inputs: replacing(inputs, inputsSchema.extend({ folders: replacing(inputsSchema.shape.folders, z.array(path)) })),
-  outputs: replacing(outputs, z.array(path)),
-  constraints: replacing(constraints, z.array(constraints.unwrap().element)),
-});
+export const largeSpecSchema = jobSpecSchema
+  .extend({
+    command: z.array(text).describe(command.description ?? ''),
+    env: replacing(env, z.record(variableName, text)),
+    workdir: replacing(workdir, path),
+    inputs: replacing(inputs, inputsSchema.extend({ folders: replacing(inputsSchema.shape.folders, z.array(path)) })),
+    outputs: replacing(outputs, z.array(path)),
+    constraints: replacing(constraints, z.array(constraints.unwrap().element)),
+  })
+  .meta({ title: 'SubmittedJobSpec' });
 
 /**
  * Validates a job spec that a client sent, and reports the first error only.
@@ -40,6 +43,7 @@ export function checkJobSpec(input: unknown): JobSpec {
 
 /** Validates a line of a batch, which may have a `ref` and refer to earlier lines. */
 export function checkBatchLine(input: unknown): BatchLineSpec {
+  omitNullLists(batchLineSchema, input);
   return checkInput(batchLineSchema, input, explain);
 }
 

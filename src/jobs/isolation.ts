@@ -164,10 +164,10 @@ export function isolationConstraint(isolation: Isolation | 'privileged'): Constr
 
 /** @throws Rejection `invalidRequest` for fields that contradict each other */
 export function expectIsolationFits(spec: Isolated): void {
-  const { isolation, image, services, helper, network, command: program } = spec;
+  const { isolation, image, services = [], helper, network, command: program } = spec;
   if (image !== undefined && isolation !== undefined)
     throw contradiction('isolation', 'must be omitted, because an image already isolates the job');
-  if (image === undefined && services !== undefined)
+  if (image === undefined && services.length > 0)
     throw contradiction('services', 'only jobs with an image can have them');
   if (image === undefined && helper !== undefined)
     throw contradiction('helper', 'only jobs with an image can have one');

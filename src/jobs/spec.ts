@@ -32,7 +32,9 @@ function duration(minMs: number, maxMs: number) {
 const pause = duration(0, LIMITS.timeoutMaxMs);
 const timeLimit = duration(1, LIMITS.timeoutMaxMs);
 const sizeText = z.string().overwrite(expandSizeUnit).pipe(readBy(parseSize));
-const size = z.union([z.int().nonnegative(), sizeText], 'must be bytes or a size such as "512MiB" or "512M"');
+const size = z
+  .union([z.int().nonnegative(), sizeText], 'must be bytes or a size such as "512MiB" or "512M"')
+  .meta({ title: 'Size' });
 const SIZE = 'Bytes, or a size: `512MiB` or `512Mi` is 512 × 2^20 bytes, `512MB` or `512M` is 512 × 10^6.';
 
 export const resourcesSchema = z.strictObject({
@@ -83,32 +85,34 @@ const backoffSchema = z.strictObject({
   max: pause.optional(),
 });
 
-export const retryPolicySchema = z.strictObject({
-  max: z
-    .int()
-    .min(0)
-    .max(LIMITS.retryMax)
-    .optional()
-    .describe('Maximum number of further attempts after failed or timed-out ones.'),
-  on: z
-    .array(z.enum(['failed', 'timedOut']))
-    .optional()
-    .describe('Which outcomes are retried. Default: both.'),
-  exitCodes: z
-    .array(z.int().min(0).max(255))
-    .max(256)
-    .optional()
-    .describe('Only these exit codes are retried. Default: all.'),
-  backoff: backoffSchema
-    .optional()
-    .describe('Duration between attempts: `initial`, multiplied by `factor` for each further one, up to `max`.'),
-  lostMax: z
-    .int()
-    .min(0)
-    .max(LIMITS.retryMax)
-    .optional()
-    .describe('Maximum number of further attempts after ones that were lost with their machine.'),
-});
+export const retryPolicySchema = z
+  .strictObject({
+    max: z
+      .int()
+      .min(0)
+      .max(LIMITS.retryMax)
+      .optional()
+      .describe('Maximum number of further attempts after failed or timed-out ones.'),
+    on: z
+      .array(z.enum(['failed', 'timedOut']))
+      .optional()
+      .describe('Which outcomes are retried. Default: both.'),
+    exitCodes: z
+      .array(z.int().min(0).max(255))
+      .max(256)
+      .optional()
+      .describe('Only these exit codes are retried. Default: all.'),
+    backoff: backoffSchema
+      .optional()
+      .describe('Duration between attempts: `initial`, multiplied by `factor` for each further one, up to `max`.'),
+    lostMax: z
+      .int()
+      .min(0)
+      .max(LIMITS.retryMax)
+      .optional()
+      .describe('Maximum number of further attempts after ones that were lost with their machine.'),
+  })
+  .meta({ title: 'RetryPolicy' });
 
 const retrySchema = z.union([z.literal('never'), retryPolicySchema], {
   error: `must be "never" or an object with any of ${Object.keys(retryPolicySchema.shape).join(', ')}`,
@@ -120,10 +124,12 @@ export const dependencyOn = dependencyEnd
   .describe(
     'The final state that the job must reach. `failed`: any except `succeeded`. `finished`: any. Default: `succeeded`.',
   );
-export const dependencySchema = z.strictObject({
-  job: jobReference.describe('The id of the job.'),
-  on: dependencyOn,
-});
+export const dependencySchema = z
+  .strictObject({
+    job: jobReference.describe('The id of the job.'),
+    on: dependencyOn,
+  })
+  .meta({ title: 'Dependency' });
 
 export const labelsSchema = z
   .record(identifier, labelValue)
@@ -241,5 +247,6 @@ export const jobSpecSchema = z.strictObject({
       'A duration: after this time its outputs are the first to give way when space runs out. Default and maximum: its `retention`.',
     ),
 });
+z.globalRegistry.add(jobSpecSchema, { title: 'JobSpec' });
 
 export type JobSpec = z.infer<typeof jobSpecSchema>;

@@ -1,4 +1,4 @@
-"""The requests and responses of the HTTP API. scripts/reference-pages generates this file from its OpenAPI document."""
+"""The requests and responses of the HTTP API. scripts/reference-pages generates this file from their schemas."""
 
 from __future__ import annotations
 
@@ -349,6 +349,8 @@ class GroupSpec(TypedDict, total=False):
     """The maximum number of its jobs that are queued or running at a time. Default: no limit."""
     failFast: bool
     """The first job that fails, times out, is lost or expires cancels the others."""
+    lease: str
+    """The group is cancelled if it is not renewed for this long, such as \"30s\". Default: no lease."""
 
 
 class ExceededLimit(TypedDict):
@@ -493,7 +495,7 @@ class AttemptOutputs(_AttemptOutputs, total=False):
     """The backup that was restored lacked some or all of them."""
 
 
-class Attempt(TypedDict):
+class _Attempt(TypedDict):
     attempt: int
     runner: str
     state: Literal["assigned", "running", "succeeded", "failed", "timedOut", "cancelled", "lost", "preempted"]
@@ -506,6 +508,13 @@ class Attempt(TypedDict):
     usage: AttemptUsage | None
     outputs: AttemptOutputs | None
     """Its output files; null if it has none, has not ended, or they were not kept."""
+
+
+class Attempt(_Attempt, total=False):
+    runnerName: str
+    """The name of its machine, which is kept after the machine is gone. Absent: unknown."""
+    pool: str
+    """The label `pool` of its machine. Absent: none, or unknown."""
 
 
 class ScheduledBy(TypedDict):
@@ -556,7 +565,13 @@ class Job(_Job, total=False):
     """A job that waits for this one. It may also be its parent."""
 
 
-class Group(TypedDict):
+class GroupLease(TypedDict):
+    durationMs: int
+    state: Literal["held", "released", "expired"]
+    """`released`: the group has finished or was cancelled, and needs no more renewals."""
+
+
+class _Group(TypedDict):
     id: str
     name: str | None
     project: str
@@ -572,6 +587,11 @@ class Group(TypedDict):
     cancelledBy: str | None
     """Who or what cancelled its jobs; null if the group was not cancelled."""
     index: int
+
+
+class Group(_Group, total=False):
+    lease: GroupLease
+    """Absent if the group was created without a lease."""
 
 
 class _OutputEntry(TypedDict):

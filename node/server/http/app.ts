@@ -16,7 +16,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { Address } from '../../platform/net/address.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
 import type { Core } from '../service/core.ts';
-import { describeEndpoints, type OpenApi } from './openapi.ts';
+import { describeEndpoints, type OpenApi } from './openapi/describe-endpoints.ts';
 import { createGuard, type Guard } from './requests/guard.ts';
 import { createHttpMetrics } from './requests/http-metrics.ts';
 import { problem } from './requests/problem.ts';

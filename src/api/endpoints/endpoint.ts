@@ -35,6 +35,8 @@ export interface ResponseDoc {
   /** JSON when left out. */
   readonly mediaType?: string;
   readonly schema?: z.ZodType;
+  /** The type of the bytes that a parameter of the request asks for instead. */
+  readonly otherMediaType?: string;
 }
 export type Responses = Readonly<Record<number, ResponseDoc>>;
 

@@ -38,6 +38,7 @@ export const listOutputs = endpoint({
       description:
         'The output files, each folder before its contents. The list of an unfinished job may be empty, and its archive is refused with `wrongState`. Outputs that were not kept are `gone`.',
       schema: outputsView,
+      otherMediaType: 'application/x-tar',
     },
   },
 });

@@ -15,6 +15,8 @@ export const problem = z
 /** RFC 9457 problem details. */
 export type Problem = Wire<typeof problem>;
 
-export const batchLine = z.union([z.object({ id: z.string() }), z.object({ error: problem })]);
+export const batchLine = z
+  .union([z.object({ id: z.string() }), z.object({ error: problem })])
+  .meta({ title: 'BatchLine' });
 /** One line of the answer to a batch, in the order of the request. */
 export type BatchLine = Wire<typeof batchLine>;

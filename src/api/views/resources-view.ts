@@ -2,13 +2,15 @@ import { z } from 'zod';
 import { mapAmounts, type Resources } from '../../resources/resources.ts';
 import type { Wire } from '../fields/wire.ts';
 
-export const resourcesView = z.object({
-  cpu: z.number(),
-  memory: z.number(),
-  gpu: z.number(),
-  disk: z.number(),
-  custom: z.record(z.string(), z.number()),
-});
+export const resourcesView = z
+  .object({
+    cpu: z.number(),
+    memory: z.number(),
+    gpu: z.number(),
+    disk: z.number(),
+    custom: z.record(z.string(), z.number()),
+  })
+  .meta({ title: 'ResourceAmounts' });
 export type ResourcesView = Wire<typeof resourcesView>;
 
 /** In the units of the API. Amounts below zero are shown as 0. */

@@ -61,14 +61,18 @@ const limits = {
 } satisfies { readonly [Name in keyof Required<JobLimits>]: z.ZodType };
 
 /** What a token may do in some projects. */
-export const grant = z.strictObject({
-  projects: names.describe('Names of projects; `team-a/*` stands for all that begin with `team-a/`.'),
-  scopes: z.array(z.enum(PROJECT_SCOPES)).min(1),
-  privileged: z
-    .exactOptional(z.literal(true))
-    .describe('Its jobs may have privileged services, which are root on their machines. Only `admin` can grant this.'),
-  ...z.strictObject(limits).exactPartial().shape,
-});
+export const grant = z
+  .strictObject({
+    projects: names.describe('Names of projects; `team-a/*` stands for all that begin with `team-a/`.'),
+    scopes: z.array(z.enum(PROJECT_SCOPES)).min(1),
+    privileged: z
+      .exactOptional(z.literal(true))
+      .describe(
+        'Its jobs may have privileged services, which are root on their machines. Only `admin` can grant this.',
+      ),
+    ...z.strictObject(limits).exactPartial().shape,
+  })
+  .meta({ title: 'Grant' });
 
 /** For runners that are not members of the cluster. */
 export const runnerTerms = z.strictObject({

@@ -1,6 +1,12 @@
-import { describeEndpoints } from '../../../node/server/http/openapi.ts';
+import { z } from 'zod';
 import { alternativesOf, type JsonSchema, literalsOf } from '../../../scripts/packages/json-schema.ts';
-import { ENDPOINTS } from '../../support/api-layers.ts';
+import { groupBody } from '../../../src/api/endpoints/groups.ts';
+import { groupView } from '../../../src/api/views/group-view.ts';
+import { jobView } from '../../../src/api/views/job-view.ts';
+import { outputsView } from '../../../src/api/views/outputs-view.ts';
+import { batchLine } from '../../../src/api/views/problem.ts';
+import { batchLineSchema } from '../../../src/jobs/batch-line.ts';
+import { jobSpecSchema } from '../../../src/jobs/spec.ts';
 
 type Names = Readonly<Record<string, string>>;
 
@@ -44,7 +50,7 @@ const SCALARS: Readonly<Record<string, string>> = {
   null: 'None',
 };
 
-const HEADER = `"""The requests and responses of the HTTP API. scripts/reference-pages generates this file from its OpenAPI document."""
+const HEADER = `"""The requests and responses of the HTTP API. scripts/reference-pages generates this file from their schemas."""
 
 from __future__ import annotations
 
@@ -52,18 +58,15 @@ from typing import Literal, TypedDict`;
 
 /** The module `quorate.types`. */
 export function pythonTypes(): string {
-  const document = describeEndpoints(ENDPOINTS, '');
-  const bodyOf = (path: string, ...keys: readonly string[]): JsonSchema =>
-    keys.reduce((node, key) => (node as Record<string, object>)[key] ?? {}, document.paths[path]?.['post'] ?? {});
-  const json = ['content', 'application/json', 'schema'];
-  const ndjson = ['content', 'application/x-ndjson', 'schema'];
-  const classes = new PythonClasses(document.components.schemas, NAMES);
+  const request = (schema: z.ZodType) => z.toJSONSchema(schema, { io: 'input' }) as JsonSchema;
+  const responses = z.toJSONSchema(z.object({ batchLine, jobView, groupView, outputsView }));
+  const classes = new PythonClasses(responses.$defs as Record<string, JsonSchema>, NAMES);
   // The spec of an executor has no command.
-  classes.declare('JobSpec', { ...bodyOf('/v1/jobs', 'requestBody', ...json), required: [] });
-  classes.declare('BatchJobSpec', bodyOf('/v1/jobs/batch', 'requestBody', ...ndjson));
-  classes.declare('GroupSpec', bodyOf('/v1/groups', 'requestBody', ...json));
+  classes.declare('JobSpec', { ...request(jobSpecSchema), required: [] });
+  classes.declare('BatchJobSpec', request(batchLineSchema));
+  classes.declare('GroupSpec', request(groupBody));
   // Type checkers cannot narrow a union of dictionaries by a key, so the two kinds of lines are one class.
-  const lines = bodyOf('/v1/jobs/batch', 'responses', '200', ...ndjson).anyOf ?? [];
+  const lines = (z.toJSONSchema(batchLine) as JsonSchema).anyOf ?? [];
   const properties = Object.fromEntries(lines.flatMap((line) => Object.entries(line.properties ?? {})));
   classes.declare('BatchLine', { type: 'object', properties });
   for (const name of ['Job', 'Group', 'Outputs']) classes.declareComponent(name);

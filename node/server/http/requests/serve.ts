@@ -7,6 +7,7 @@ import { fillProjectField, groupId, jobId } from '../../../../src/api/fields/fie
 import { checkInput } from '../../../../src/base/check-input.ts';
 import { Fault, Rejection, unreachable } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { omitNullLists } from '../../../../src/base/omit-null-lists.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
 import { plainAddress } from '../../../platform/net/address.ts';
 import { watchAccess } from '../../identity/watch-access.ts';
@@ -330,6 +331,7 @@ async function bodyOf(route: Route, raw: IncomingMessage, identity: Identity): P
   checkMediaType(rule, raw);
   if (rule.kind === 'stream') return undefined;
   const value = fillProjectField(rule.schema, parseJson(await readText(raw, rule.maxBytes)), identity);
+  omitNullLists(rule.schema, value);
   return rule.check === undefined ? checkInput(rule.schema, value) : rule.check(value);
 }
 

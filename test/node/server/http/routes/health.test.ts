@@ -241,6 +241,7 @@ describe('the description of the API', () => {
     }
     expect(text).not.toContain('$defs');
     const spec = described.paths['/v1/jobs']?.['post']?.requestBody?.content['application/json']?.schema;
-    expect(spec).toMatchObject({ type: 'object', required: ['command'], additionalProperties: false });
+    expect(spec).toEqual({ $ref: '#/components/schemas/JobSpec' });
+    expect(described.components.schemas['JobSpec']).toMatchObject({ type: 'object', required: ['command'] });
   });
 });
