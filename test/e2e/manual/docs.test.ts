@@ -74,6 +74,7 @@ const READERS: Readonly<Record<string, Reader>> = {
     prints: ['to run on the cluster', 'passed: 4 passed', '| deployed\n'],
   },
   'docs/guides/tests.md': { before: 'mkdir t; echo true > t/a.sh', prints: ['passed: 1 passed'] },
+  'docs/guides/tools.md': { prints: ['apple\npear\nelm\noak\n', '{"cancelled":0}'] },
   'docs/operations/security.md': {
     before: `
       echo 'a long value' | quorate secret set DEPLOY_KEY
