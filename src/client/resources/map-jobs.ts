@@ -35,6 +35,7 @@ export interface MapDependencies extends MapGroupDependencies {
   readonly groups: MapGroupDependencies['groups'] & {
     close(id: string, options: CallOptions): Promise<unknown>;
     cancel(id: string): Promise<unknown>;
+    renew(id: string, options: CallOptions): Promise<unknown>;
     keepLease(group: GroupView, options: CallOptions): Promise<void>;
   };
   readonly events: EventsClient;
@@ -74,8 +75,14 @@ export async function* mapJobs<Item>(
     const renewing = groups.keepLease(group, { signal: stop.signal });
     for (const work of [run.read(items, toSpec), run.submit(), run.follow(), renewing])
       work.catch((error) => mapping.fail(error));
-    yield* mapping.results();
+    let hasCancelledJobs = false;
+    for await (const result of mapping.results()) {
+      hasCancelledJobs ||= result.job.state === 'cancelled';
+      yield result;
+    }
     done = true;
+    // After a suspension, the ends of the jobs can arrive before the next renewal would report the expiry.
+    if (hasCancelledJobs && group.lease !== undefined) await groups.renew(group.id, { ...(signal && { signal }) });
   } finally {
     mapping.stop();
     stop.abort();

@@ -71,4 +71,26 @@ describe('the lease of a map', () => {
     const results = client.groups.map(['item'], () => ({ command: ['true'] }));
     await expect(results.next()).rejects.toMatchObject({ code: 'leaseExpired' });
   });
+
+  it('also does so if the cancelled jobs are known before the next renewal', async () => {
+    const group = { ...PLAIN, lease: { durationMs: 3_600_000, state: 'held' } };
+    const renewed = Promise.withResolvers<void>();
+    let hasExpired = false;
+    const client = await clientOf(async ({ path }, response) => {
+      if (path === '/v1/jobs/batch') return response.end(`${JSON.stringify({ line: 1, id: 'job' })}\n`);
+      if (path === '/v1/events') {
+        await renewed.promise;
+        hasExpired = true;
+        const event = { kind: 'job', job: { id: 'job', state: 'cancelled' } };
+        response.writeHead(200, { 'content-type': 'text/event-stream' });
+        return response.write(`id: 2\nevent: event\ndata: ${JSON.stringify(event)}\n\n`);
+      }
+      if (!path.endsWith('/renew')) return answerJson(response, group);
+      renewed.resolve();
+      return hasExpired ? answerProblem(response, 409, 'leaseExpired') : answerJson(response, group);
+    });
+    const results = client.groups.map(['item'], () => ({ command: ['true'] }));
+    expect((await results.next()).value?.job.state).toBe('cancelled');
+    await expect(results.next()).rejects.toMatchObject({ code: 'leaseExpired' });
+  });
 });
