@@ -121,15 +121,17 @@ function addAttributes(attributes: Attributes, type: string, extension: Buffer):
   if (type === 'L') attributes.set('path', untilNul(extension));
   if (type === 'K') attributes.set('linkpath', untilNul(extension));
   if (type !== 'x') return;
+  // A header may have 200,000 records, and the thread serves all projects, so a record must cost little.
+  const text = extension.toString('latin1');
   // A record is "LENGTH KEY=VALUE\n", and its length includes all of that.
-  for (let rest = extension; rest.length > 0;) {
-    const keyStart = rest.indexOf(' ') + 1;
-    const length = digitsOf(rest.subarray(0, keyStart), 10);
-    const keyEnd = rest.indexOf('=');
-    if (keyEnd < keyStart || keyEnd >= length || rest[length - 1] !== 0x0a) throw damagedHeader();
-    const key = rest.toString('latin1', keyStart, keyEnd);
-    if (USED_ATTRIBUTES.has(key)) attributes.set(key, rest.subarray(keyEnd + 1, length - 1));
-    rest = rest.subarray(length);
+  const recordStart = /(\d+) ([^=]*)=/y;
+  for (let at = 0; at < text.length;) {
+    recordStart.lastIndex = at;
+    const [, length, key] = recordStart.exec(text) ?? [];
+    const end = at + Number(length);
+    if (key === undefined || recordStart.lastIndex >= end || text[end - 1] !== '\n') throw damagedHeader();
+    if (USED_ATTRIBUTES.has(key)) attributes.set(key, extension.subarray(recordStart.lastIndex, end - 1));
+    at = end;
   }
 }
 

@@ -120,6 +120,20 @@ describe('an archive', () => {
     await expect(listed(wrongChecksum)).rejects.toThrow('the gzip data is truncated or damaged');
   });
 
+  it('takes a name from among the records of an extended header', async () => {
+    const text = '5 a=\n11 b=c=d\ne\n14 path=x y=z\n';
+    const archive = await archiveOf({ name: 'header', type: 'pax-header', text }, { name: 'other' });
+    expect(await listed(archive)).toEqual({ 'x y=z': '644 ' });
+  });
+
+  it.each(['0 a=\n', '4 a=\n', '6 a=\n', '5 a=b', 'x a=\n', '4 a\n5 b=\n', '5 a=\n\n'])(
+    'is refused with the extended header %j',
+    async (text) => {
+      const archive = await archiveOf({ name: 'header', type: 'pax-header', text }, { name: 'file' });
+      await expect(listed(archive)).rejects.toThrow('a header of the archive is damaged');
+    },
+  );
+
   it.each([
     ['archiveBytes', 2000],
     ['archiveHeaderBytes', 100],
