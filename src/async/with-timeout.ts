@@ -1,3 +1,5 @@
+import { withResolvers } from './with-resolvers.ts';
+
 export const TIMED_OUT: unique symbol = Symbol('timed out');
 
 /**
@@ -11,7 +13,7 @@ export async function withTimeout<Value>(
   ms: number,
   signal?: AbortSignal,
 ): Promise<Value | typeof TIMED_OUT> {
-  const timeout = Promise.withResolvers<typeof TIMED_OUT>();
+  const timeout = withResolvers<typeof TIMED_OUT>();
   const expire = (): void => timeout.resolve(TIMED_OUT);
   const timer = setTimeout(expire, ms);
   if (signal?.aborted === true) expire();

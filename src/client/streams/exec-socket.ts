@@ -1,4 +1,5 @@
 import type { ExecAnswer } from '../../api/views/exec-messages.ts';
+import { withResolvers } from '../../async/with-resolvers.ts';
 import { withTimeout } from '../../async/with-timeout.ts';
 import { ApiError, ProtocolError, UnreachableError } from '../http/client-error.ts';
 import type { Transport } from '../http/transport.ts';
@@ -40,6 +41,8 @@ export class ExecSocket {
 
   /** Tries the next address when one is unreachable. A WebSocket does not say why it was refused, but a request does. */
   static async open(transport: Transport, path: string, signal: AbortSignal): Promise<ExecSocket> {
+    if (typeof WebSocket === 'undefined')
+      throw new TypeError('this needs WebSocket: start Node 20 with --experimental-websocket, or use Node 22');
     for (;;) {
       const { url, token } = transport.address;
       const protocols = token === null ? [PROTOCOL] : [PROTOCOL, TOKEN_PREFIX + token];
@@ -67,7 +70,7 @@ export class ExecSocket {
   /** Sends the first message, and passes on those of the node. Resolves with the reason why the connection has ended. */
   run(start: object, receive: (message: ExecMessage) => void, signal: AbortSignal): Promise<Error> {
     const socket = this.#socket;
-    const { promise, resolve } = Promise.withResolvers<Error>();
+    const { promise, resolve } = withResolvers<Error>();
     const end = (reason: Error): void => {
       clearInterval(silenceCheck);
       signal.removeEventListener('abort', onClosed);

@@ -1,4 +1,5 @@
 import { Condition } from '../../async/wait.ts';
+import { withResolvers } from '../../async/with-resolvers.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { ReplayReceiver, ReplaySender } from '../../base/replay.ts';
 import { ApiError, isMisrouted, ProtocolError, UnreachableError } from '../http/client-error.ts';
@@ -58,9 +59,9 @@ type Control = { readonly type: 'endOfInput' | 'close' } | ({ readonly type: 're
 /** The client's end of a command or a port in a job, over as many connections to any nodes as needed. */
 export class RemoteCommand {
   readonly #transport: Transport;
-  readonly #start = Promise.withResolvers<void>();
+  readonly #start = withResolvers<void>();
   readonly started = this.#start.promise;
-  readonly #outcome = Promise.withResolvers<ExecEnd>();
+  readonly #outcome = withResolvers<ExecEnd>();
   readonly ended = this.#outcome.promise;
   readonly #over = new AbortController();
   readonly #input = new ReplaySender(UNREAD_BYTES_MAX);

@@ -18,6 +18,22 @@ const older = (process.env['PATH'] ?? '')
   .map((folder) => join(folder, 'node'))
   .find((path) => !path.startsWith(ROOT) && existsSync(path));
 
+/** Static functions, methods of sets, and helpers of iterators. */
+const NEWER_THAN_NODE_20 =
+  /\b(Promise\.(withResolvers|try)|Array\.fromAsync|(Map|Object)\.groupBy)[(<]|\.(union|intersection|difference)\(|\.(keys|values|entries)\(\)\.(?!next)\w+/g;
+
+const EXEC_PROGRAM = `
+import { QuorateClient } from 'quorate/client';
+const client = new QuorateClient();
+const { id } = await client.jobs.submit({ command: ['sh', '-c', 'echo ready; sleep 600'], resources: { cpu: 0.1 } });
+try {
+  for await (const _ of client.jobs.logs(id, { follow: true })) break;
+  const { output } = await client.jobs.exec(id, { command: ['echo', 'inside'] });
+  for await (const { data } of output) process.stdout.write(data);
+} finally {
+  await client.jobs.cancel(id);
+}`;
+
 const examples = await readExamples(PAGE);
 const cluster = useSharedCluster({ size: 1 });
 let folder: string;
@@ -27,10 +43,10 @@ beforeAll(async () => {
   await installClient(folder);
 });
 
-async function runProgram(node: string, file: string, token?: string): Promise<string> {
+async function runProgram(node: string, file: string, token?: string, flags: readonly string[] = []): Promise<string> {
   const { http } = await cluster().node(0).requireFile();
   const env = { ...process.env, QUORATE_URL: http, QUORATE_TOKEN: token ?? (await cluster().adminToken()) };
-  return (await run(node, [file], { cwd: folder, env })).stdout;
+  return (await run(node, [...flags, file], { cwd: folder, env })).stdout;
 }
 
 describe('the package of the client', () => {
@@ -77,6 +93,20 @@ describe('the package of the client', () => {
     for (const { name, code, output } of examples) {
       await writeFile(join(folder, 'older.js'), code);
       expect(await runProgram(older ?? '', 'older.js'), name).toBe(output);
+    }
+  });
+
+  it('runs a command in a job on the system version of Node', async () => {
+    await writeFile(join(folder, 'exec.js'), EXEC_PROGRAM);
+    const { stdout: version } = await run(older ?? '', ['--version']);
+    const flags = version.startsWith('v20.') ? ['--experimental-websocket'] : [];
+    expect(await runProgram(older ?? '', 'exec.js', undefined, flags)).toBe('inside\n');
+  });
+
+  it('uses none of the common functions that Node 20 lacks', async () => {
+    for (const name of ['client.js', 'files.js']) {
+      const text = await readFile(join(folder, 'node_modules/quorate', name), 'utf8');
+      expect(text.match(NEWER_THAN_NODE_20), name).toBeNull();
     }
   });
 });
