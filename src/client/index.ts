@@ -68,7 +68,7 @@ export type { EventOptions } from './streams/follow-events.ts';
 export type { ExecEnd, ExecOptions, ExecSession, TerminalSize } from './streams/exec-in-job.ts';
 export type { LogChunk, LogOptions } from './streams/follow-logs.ts';
 export type { GroupRequest } from './resources/groups-client.ts';
-export type { JobQuery, JobSubmitOptions, OutputQuery, SubmitOptions } from './resources/jobs-client.ts';
+export type { CancelFilter, JobQuery, JobSubmitOptions, OutputQuery, SubmitOptions } from './resources/jobs-client.ts';
 export type { NameQuery, NameRequest, NameSearch } from './resources/names-client.ts';
 export type { ProjectRequest } from './resources/scheduling-clients.ts';
 export type { QueueRequest } from './resources/scheduling-clients.ts';

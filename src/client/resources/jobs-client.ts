@@ -9,7 +9,9 @@ import {
   type OutputsView,
   type Page,
 } from '../../api/views/views.ts';
+import type { JobState } from '../../jobs/job.ts';
 import {
+  type BodyOf,
   type CallOptions,
   type Calls,
   type DownloadOptions,
@@ -32,6 +34,9 @@ import { type BatchOptions, submitLines } from './submit-batch.ts';
 /** The default `limit` of a search in a log. */
 const LOG_MATCHES = 1000;
 
+/** How long a node may take to cancel a long queue. */
+const CANCEL_ALL_MS = 10 * 60_000;
+
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
 
 export interface SubmitOptions extends CallOptions {
@@ -51,7 +56,14 @@ export interface JobSubmitOptions extends SubmitOptions {
 }
 
 /** The filters of a list. A job must match all that are given. */
-export interface JobQuery extends Omit<QueryOf<'GET /v1/jobs'>, 'label' | 'limit' | 'cursor'>, LabelFilter, PageQuery {}
+export interface JobQuery
+  extends Omit<QueryOf<'GET /v1/jobs'>, 'state' | 'label' | 'limit' | 'cursor'>, LabelFilter, PageQuery {
+  /** A job must have one of these states. */
+  readonly state?: JobState | readonly JobState[] | undefined;
+}
+
+/** The jobs to cancel. */
+export type CancelFilter = BodyOf<'POST /v1/jobs/cancel'>;
 
 export interface OutputQuery extends PageQuery {
   /** The last attempt when left out. */
@@ -193,6 +205,16 @@ export class JobsClient {
     return this.#calls.call('POST /v1/jobs/:id/cancel', { params: { id }, query: { mode }, repeat: 'always', signal });
   }
 
+  /** Cancels the unfinished jobs that have all the `labels`, of which there must be one. Returns their number. */
+  async cancelAll(filter: CancelFilter, { signal, ...others }: CallOptions = {}): Promise<number> {
+    refuseUnknownOptions(others, filter);
+    // JSON omits such a label, and the remaining ones would match more jobs.
+    const [unset] = Object.entries<unknown>(filter.labels ?? {}).find(([, value]) => typeof value !== 'string') ?? [];
+    if (unset !== undefined) throw new TypeError(`the value of the label ${unset} must be a string`);
+    const request = { body: filter, repeat: 'always', waitsMs: CANCEL_ALL_MS, signal } as const;
+    return (await this.#calls.call('POST /v1/jobs/cancel', request)).cancelled;
+  }
+
   /** Gives a job that ended without success another attempt. */
   retry(id: string, { signal, ...others }: CallOptions = {}): Promise<JobView> {
     refuseUnknownOptions(others);
@@ -254,7 +276,7 @@ export class JobsClient {
 
   /**
    * Starts a command in a running job. It ends with the job, and when the connection is closed. Needs a runtime with
-   * WebSocket: a browser, or Node 22.
+   * WebSocket: a browser, Node 22, or Node 20 with `--experimental-websocket`.
    */
   exec(id: string, options: ExecOptions): Promise<ExecSession> {
     const { command: _command, terminal: _terminal, role: _role, ...others } = options;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { buildClient } from '../../../scripts/packages/client.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import type { MapOptions } from '../../../src/client/resources/map-jobs.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
@@ -95,6 +96,50 @@ describe('the example of a scheduler', () => {
       run(process.execPath, ['scheduler.ts', tasks], { cwd: folder, env: { ...process.env, ...env } });
     await expect(schedule('echo true; exit 3')).rejects.toThrow('the discovery of tasks failed with 3');
     await expect(schedule('true')).rejects.toThrow('no tasks were discovered');
+  });
+});
+
+describe('cancelling by label', () => {
+  const later = { command: ['true'], notBefore: '2090-01-01T00:00:00Z' };
+
+  it('cancels only the jobs of the team that have the label, beyond one page', async () => {
+    const { api } = cluster().node(0);
+    const teamOf = async (project: string) =>
+      new QuorateClient({ urls: [api.http.url], token: await api.teamToken(project) });
+    const mine = await teamOf('mine');
+    const theirs = await teamOf('theirs');
+    const labels = { tool: 'sweeper' };
+    const waiting = Array.from({ length: LIMITS.listMax }, () => ({ ...later, labels }));
+    await mine.jobs.submitAll(waiting);
+    const running = await mine.jobs.submit({ command: ['sleep', '600'], resources: { cpu: 0.1 }, labels });
+    const otherTool = await mine.jobs.submit({ ...later, labels: { tool: 'other' } });
+    const otherTeam = await theirs.jobs.submit({ ...later, labels });
+
+    expect(await mine.jobs.cancelAll({ labels, project: 'theirs' })).toBe(0);
+    expect(await mine.jobs.cancelAll({ labels })).toBe(waiting.length + 1);
+    expect((await mine.jobs.wait(running.id)).state).toBe('cancelled');
+    const admin = await clientOf([0]);
+    const left = await admin.jobs.list({ state: ['waiting', 'expired'], since: running.submittedAt });
+    expect(left.items.map(({ id }) => id).toSorted()).toEqual([otherTool.id, otherTeam.id].toSorted());
+    for (const { id } of left.items) await admin.jobs.cancel(id);
+  });
+
+  it('reaches only the children of a job that asks with its token', async () => {
+    const client = await clientOf([0]);
+    const labels = { tool: 'nested' };
+    const other = await client.jobs.submit({ ...later, labels });
+    const script =
+      'quorate submit --label tool=nested --not-before "$0" -- true >&2 && quorate cancel --label tool=nested';
+    const command = ['sh', '-c', script, later.notBefore];
+    const { job, stdout, stderr } = await client.jobs.run({ command, commandLine: true, labels });
+    expect(stdout, stderr).toBe('1 job cancelled\n');
+    expect(job.attempts[0]?.runnerName).toEqual(expect.any(String));
+    expect((await client.jobs.cancel(other.id, { mode: 'queued' })).state).toBe('cancelled');
+  });
+
+  it('refuses a label without a value, which JSON would omit', async () => {
+    const labels = { tool: 'sweeper', run: undefined } as never;
+    await expect((await clientOf([0])).jobs.cancelAll({ labels })).rejects.toThrow('the label run must be a string');
   });
 });
 

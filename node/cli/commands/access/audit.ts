@@ -1,12 +1,11 @@
 import { AUDIT_CHAINS, type AuditEntry } from '../../../../src/access/audit/entry.ts';
 import type { AuditEntryView } from '../../../../src/api/views/audit-view.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { normalizeTime } from '../../../../src/base/normalize-time.ts';
 import { auditPages, verifyAudit } from '../../../../src/client/resources/verify-audit.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { readDurationFlag } from '../../flags/flag-values.ts';
+import { readTimeFlag } from '../../flags/flag-values.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { printStream } from '../../terminal/print-stream.ts';
 import { EXIT } from '../../terminal/result.ts';
@@ -33,7 +32,7 @@ export const audit: Action<typeof AUDIT> = {
       );
     }
     const now = Date.now();
-    const times = { since: timeOf('--since', since, now), until: timeOf('--until', until, now) };
+    const times = { since: readTimeFlag('--since', since, now), until: readTimeFlag('--until', until, now) };
     if (times.since !== undefined && times.until !== undefined && times.since >= times.until) {
       throw new UsageError(
         '--since must be earlier than --until',
@@ -89,12 +88,4 @@ function objectOf({
   if (first === undefined) return count > 1 ? `${kind} (${count})` : kind;
   const more = through === null ? objects.slice(1).join(' ') : `to ${through}`;
   return [kind, first, more, count > 1 ? `(${count})` : ''].filter((part) => part !== '').join(' ');
-}
-
-/** A time, or a duration before now. @throws UsageError */
-function timeOf(flag: string, text: string | undefined, now: number): string | undefined {
-  if (text === undefined) return undefined;
-  const at = /^\d{4}-/.test(text) ? Date.parse(normalizeTime(text)) : now - readDurationFlag(flag, text);
-  if (!Number.isFinite(at)) throw new UsageError(`${flag} must be a time such as 2030-01-31T08:00:00Z, or a duration`);
-  return new Date(at).toISOString();
 }

@@ -1,20 +1,30 @@
 import { isFinalView } from '../../../../src/api/views/views.ts';
+import { formatCount } from '../../../../src/api/wording/format.ts';
+import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { resolveJobId } from '../../flags/resolve-id.ts';
+import { wantedLabelsOf } from '../../flags/spec-from-flags.ts';
 import { reportError } from '../../terminal/report-error.ts';
 import { EXIT } from '../../terminal/result.ts';
 import type { CANCEL, DELETE, RETRY } from './job-commands.ts';
 
 /** Continues after a refusal. The exit code is that of the first one. */
 export const cancel: Action<typeof CANCEL> = async (context, { id: ids }, options) => {
+  const { project } = options;
+  const labels = wantedLabelsOf(options.label);
+  const mode = options.queued === true ? 'queued' : 'any';
+  if ((labels === undefined) === (ids.length === 0)) throw new UsageError('name the jobs either by ID or with --label');
+  if (labels === undefined && project !== undefined) throw new UsageError('--project needs --label');
   const client = connect(context, options);
+  if (labels !== undefined) {
+    const cancelled = await client.jobs.cancelAll({ labels, project, mode });
+    return { value: { cancelled }, text: `${formatCount(cancelled, 'job')} cancelled` };
+  }
   let code: number = EXIT.done;
   for (const id of ids) {
     try {
-      const job = await client.jobs.cancel(await resolveJobId(client, id), {
-        mode: options.queued === true ? 'queued' : 'any',
-      });
+      const job = await client.jobs.cancel(await resolveJobId(client, id), { mode });
       await context.print({ value: job, text: `${job.id} ${isFinalView(job) ? job.state : 'is being cancelled'}` });
     } catch (error) {
       const exitCode = await reportError(context.stderr, error, { format: context.format, command: 'cancel' });

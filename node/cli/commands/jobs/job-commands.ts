@@ -56,7 +56,11 @@ export const JOBS = defineCommand({
   name: 'jobs',
   description: 'list jobs, newest first',
   flags: {
-    '--state <STATE>': { help: 'filter by state', choices: JOB_STATES },
+    '--state <STATE>': {
+      help: 'filter by state; one of the given states must match',
+      choices: JOB_STATES,
+      repeatable: true,
+    },
     '--queue <NAME>': 'filter by queue',
     '--project <NAME>': 'filter by project',
     '--name <NAME>': 'filter by job name',
@@ -66,6 +70,8 @@ export const JOBS = defineCommand({
     '--parent <ID>': 'list only the jobs that this job submitted',
     '--schedule <NAME>': 'list only the jobs that this schedule submitted',
     '--label <K=V>': { help: 'filter by label; all given labels must match', repeatable: true },
+    '--since <TIME>': 'list only jobs submitted since this time, or since a duration ago, e.g. 24h',
+    '--until <TIME>': 'list only jobs submitted before this time, or before a duration ago',
     '--limit <N>': { help: 'maximum number of jobs to list', parse: atLeastOne, default: 50 },
     '--all': 'list all matching jobs, without a limit',
   },
@@ -175,8 +181,12 @@ export const GET = defineCommand({
 export const CANCEL = defineCommand({
   name: 'cancel',
   description: 'cancel jobs',
-  operands: { '<ID...>': JOB_LIST },
-  flags: { '--queued': 'cancel only jobs that have not started' },
+  operands: { '[ID...]': JOB_LIST },
+  flags: {
+    '--queued': 'cancel only jobs that have not started',
+    '--label <K=V>': { help: 'instead of IDs: cancel all jobs that have all given labels', repeatable: true },
+    '--project <NAME>': 'with --label: cancel only jobs of this project',
+  },
 });
 
 export const DELETE = defineCommand({

@@ -4,7 +4,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { JobQuery } from '../../../../src/client/resources/jobs-client.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
-import { omitUndefined } from '../../flags/flag-values.ts';
+import { omitUndefined, readTimeFlag } from '../../flags/flag-values.ts';
 import { withIds } from '../../flags/resolve-id.ts';
 import { wantedLabelsOf } from '../../flags/spec-from-flags.ts';
 import { plain } from '../../terminal/plain-text.ts';
@@ -47,9 +47,12 @@ export const jobs: Action<typeof JOBS> = async (context, _, options) => {
 
 function queryOf(options: OptionsOf<typeof JOBS>, limit: number): JobQuery {
   const { state, queue, project, name, search, runner, group, parent, schedule, label } = options;
+  const now = Date.now();
+  const since = readTimeFlag('--since', options.since, now);
+  const until = readTimeFlag('--until', options.until, now);
   return {
     ...omitUndefined({ state, queue, project, name, search, runner, group, parent, schedule }),
-    ...omitUndefined({ labels: wantedLabelsOf(label) }),
+    ...omitUndefined({ labels: wantedLabelsOf(label), since, until }),
     // One job beyond the limit shows whether there are more.
     limit: Math.min(limit + 1, LIMITS.listMax),
   };

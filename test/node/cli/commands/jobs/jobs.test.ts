@@ -89,6 +89,13 @@ describe('quorate jobs, status, wait', () => {
     expect(cli.api.requests.at(-1)?.query.get('state')).toBe('timedOut');
   });
 
+  it('filters by several states and by time', async () => {
+    cli.api.handler = (_request, response) => answerJson(response, { items: [], nextCursor: null });
+    await cli.quorate(['jobs', '--state', 'queued', '--state', 'running', '--since', '2030-01-31 09:00 +0100']);
+    expect(cli.api.requests.at(-1)?.query.getAll('state')).toEqual(['queued', 'running']);
+    expect(cli.api.requests.at(-1)?.query.get('since')).toBe('2030-01-31T08:00:00.000Z');
+  });
+
   it('prints the job itself with --json', async () => {
     cli.api.handler = (_request, response) => answerJson(response, jobView());
     expect(JSON.parse((await cli.quorate(['status', '--json', JOB_ID])).stdout)).toEqual(jobView());
@@ -144,6 +151,20 @@ describe('quorate logs, cancel, retry', () => {
     expect(result).toMatchObject({ code: 4, stdout: `${JOB_ID} cancelled\n` });
     expect(result.stderr).toContain('(alreadyFinal)');
   });
+
+  it('cancels by label', async () => {
+    cli.api.handler = (_request, response) => answerJson(response, { cancelled: 2 });
+    expect(await cli.quorate(['cancel', '--label', 'a=b', '--queued'])).toMatchObject({ stdout: '2 jobs cancelled\n' });
+    expect(JSON.parse(cli.api.requests[0]?.body ?? '')).toEqual({ labels: { a: 'b' }, mode: 'queued' });
+  });
+
+  it.each([[[]], [['--label', '']], [['--project', 'a']], [['--project', 'a', JOB_ID]], [['--label', 'a=b', JOB_ID]]])(
+    'cancels nothing with the arguments %j',
+    async (given) => {
+      expect((await cli.quorate(['cancel', ...given])).code).toBe(2);
+      expect(cli.api.requests).toEqual([]);
+    },
+  );
 
   it('gives a job another attempt', async () => {
     cli.api.handler = (_request, response) => answerJson(response, jobView({ state: 'queued' }));
