@@ -19,6 +19,11 @@ export const blobView = z
   .meta({ id: 'Blob' });
 export type BlobView = Wire<typeof blobView>;
 
+export const uploadedTree = z
+  .object({ rootDigest: z.string().describe('For `inputs.rootDigest` of a job.') })
+  .meta({ id: 'UploadedTree' });
+export type UploadedTree = Wire<typeof uploadedTree>;
+
 export const putBlob = endpoint({
   method: 'PUT',
   path,
@@ -88,9 +93,7 @@ export const uploadTree = endpoint({
   responses: {
     200: {
       description: 'All files were stored.',
-      schema: z
-        .object({ rootDigest: z.string().describe('For `inputs.rootDigest` of a job.') })
-        .meta({ id: 'UploadedTree' }),
+      schema: uploadedTree,
     },
   },
 });

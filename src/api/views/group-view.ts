@@ -5,6 +5,16 @@ import { count, time } from '../fields/fields.ts';
 import { toTime } from './job-view.ts';
 import type { Wire } from '../fields/wire.ts';
 
+export const groupLeaseView = z
+  .object({
+    durationMs: z.int(),
+    state: z
+      .enum(['held', 'released', 'expired'])
+      .describe('`released`: the group has finished or was cancelled, and needs no more renewals.'),
+  })
+  .meta({ id: 'GroupLease' });
+export type GroupLeaseView = Wire<typeof groupLeaseView>;
+
 export const groupView = z
   .object({
     id: z.string(),
@@ -19,16 +29,7 @@ export const groupView = z
     createdAt: time,
     finishedAt: time.nullable(),
     cancelledBy: z.string().nullable().describe('Who or what cancelled its jobs; null if the group was not cancelled.'),
-    lease: z
-      .object({
-        durationMs: z.int(),
-        state: z
-          .enum(['held', 'released', 'expired'])
-          .describe('`released`: the group has finished or was cancelled, and needs no more renewals.'),
-      })
-      .meta({ id: 'GroupLease' })
-      .optional()
-      .describe('Absent if the group was created without a lease.'),
+    lease: groupLeaseView.optional().describe('Absent if the group was created without a lease.'),
     index: z.int(),
   })
   .meta({ id: 'Group' });
@@ -49,7 +50,7 @@ export function toGroupView(group: Group): GroupView {
     createdAt: toTime(group.createdAt),
     finishedAt: group.state === 'finished' ? toTime(group.finishedAt) : null,
     cancelledBy: cancelled?.by ?? null,
-    ...(group.lease && { lease: group.lease }),
+    ...(group.lease && { lease: group.lease satisfies GroupLeaseView }),
     index,
   };
 }
