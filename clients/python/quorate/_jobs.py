@@ -128,6 +128,9 @@ class Jobs:
 
         `state` can be a list, of which one must match.
         """
+        # A query cannot express an empty list, and without the filter all jobs would match.
+        if filters.get("state") in ([], (), set()):
+            raise ValueError("state must name at least one state")
         return pages(self._transport, "/v1/jobs", {**filters, "label": label_filter(labels, filters.get("label"))})
 
     def wait(self, id: str, timeout: float | None = None) -> Job:

@@ -63,6 +63,11 @@ def test_cancels_by_label(node: FakeNode) -> None:
     assert json.loads(node.received[0].body) == {"labels": {"tool": "mine"}, "project": "a", "mode": "any"}
 
 
+def test_refuses_an_empty_list_of_states(dead_url: str) -> None:
+    with pytest.raises(ValueError, match="at least one state"):
+        Client(dead_url).jobs.all(state=[])
+
+
 def test_names_the_reason_for_each_address(dead_url: str) -> None:
     with pytest.raises(UnreachableError, match=rf"{dead_url} \(Connection refused\)"):
         Client(dead_url, timeouts=NO_WAITING).jobs.get("a")

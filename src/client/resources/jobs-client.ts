@@ -175,6 +175,10 @@ export class JobsClient {
   list(query: JobQuery = {}, { signal, ...others }: CallOptions = {}): Promise<Page<JobView>> {
     refuseUnknownOptions(others, query);
     const { labels, label, ...filter } = query;
+    // A query cannot express an empty list, and without the filter all jobs would match.
+    if (Array.isArray(filter.state) && filter.state.length === 0) {
+      throw new TypeError('state must name at least one state');
+    }
     return this.#calls.call('GET /v1/jobs', { query: { ...filter, label: labelsIn(labels, label) }, signal });
   }
 

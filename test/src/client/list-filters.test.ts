@@ -59,6 +59,11 @@ describe('the filters of lists', () => {
     expect(sent.getAll('label')).toEqual(['a=1', 'b=2']);
   });
 
+  it('refuse an empty list of states, which would match all jobs', () => {
+    const { jobs } = new QuorateClient({ urls: ['http://127.0.0.1:1'] });
+    expect(() => jobs.list({ state: [] })).toThrow('at least one state');
+  });
+
   it('refuse a Map of labels, which would match all jobs', () => {
     const labels = new Map([['tool', 'mine']]) as never;
     expect(() => new QuorateClient({ urls: ['http://127.0.0.1:1'] }).jobs.list({ labels })).toThrow(TypeError);
