@@ -16,7 +16,11 @@ MODULE_BYTES = 16 * 1024 * 1024
 PACKAGE_ENTRIES = 20_000
 SHIPPED = ("quorate", "cloudpickle")
 LIKELY_SECRET = re.compile(r"(?:^|_)(?:secrets?|credentials?|passwords?|api_?keys?|local_settings)(?:$|_)", re.I)
-IMPORT_LINE = re.compile(rb"^[^#\n]*\bimport(?:_module)?\b[^#\n]*", re.MULTILINE)
+# Each line is matched up to its comment.
+IMPORT_LINE = re.compile(rb"^[^#\n]*import[^#\n]*", re.MULTILINE)
+FROM_STATEMENT = re.compile(r"(?:^|[:;])[ \t]*from[ \t]+([\w.]+)[ \t]+import\b", re.MULTILINE)
+IMPORT_STATEMENT = re.compile(r"(?:^|[:;])[ \t]*import[ \t]+([\w., \t]+)", re.MULTILINE)
+IMPORT_CALL = re.compile(r"""(?:import_module|__import__)\([ \t]*["']([\w.]+)""")
 
 log = logging.getLogger("quorate")
 
@@ -41,7 +45,7 @@ def local_modules() -> dict[str, bytes]:
         return sources
     while names := sorted(unseen & wanted):
         unseen.difference_update(names)
-        for name in (name for name in names if name.isidentifier() and not LIKELY_SECRET.search(name)):
+        for name in (name for name in names if name.isidentifier() and _may_send(name)):
             try:
                 found = _read_module(folder, name, MODULE_BYTES - sum(map(len, sources.values())))
             except (OSError, TooLargeError) as error:
@@ -60,8 +64,14 @@ def _main_script() -> Path | None:
 
 
 def _imported_by(source: bytes) -> set[str]:
-    """Also returns some words that are not modules. Parsing a large package would take seconds."""
-    return set(re.findall(r"\w+", b" ".join(IMPORT_LINE.findall(source)).decode(errors="replace")))
+    """Returns the names of top-level modules. Parsing a large package would take seconds."""
+    text = b"\n".join(IMPORT_LINE.findall(source)).decode("utf-8-sig", errors="replace")
+    listed = (name for names in IMPORT_STATEMENT.findall(text) for name in re.findall(r"(?:^|,)\s*(\w+)", names))
+    return {name.partition(".")[0] for name in (*listed, *FROM_STATEMENT.findall(text), *IMPORT_CALL.findall(text))}
+
+
+def _may_send(name: str) -> bool:
+    return not name.startswith(".") and name != "__pycache__" and not LIKELY_SECRET.search(name.removesuffix(".py"))
 
 
 def _read_module(folder: Path, name: str, room: int) -> dict[str, bytes]:
@@ -95,6 +105,6 @@ def _package_files(package: Path) -> Iterator[Path]:
         entries += len(folders) + len(files)
         if entries > PACKAGE_ENTRIES:
             raise TooLargeError(f"its folder has more than {PACKAGE_ENTRIES} entries")
-        folders[:] = [name for name in folders if name.isidentifier() and name != "__pycache__"]
-        paths = (Path(parent, name) for name in files if name.endswith(".py") and not name.startswith("."))
+        folders[:] = [name for name in folders if name.isidentifier() and _may_send(name)]
+        paths = (Path(parent, name) for name in files if name.endswith(".py") and _may_send(name))
         yield from filter(Path.is_file, paths)

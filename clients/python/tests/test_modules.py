@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 import quorate
+from quorate._modules import _imported_by
 
 FILES = {
     "imported.py": "def later():\n    from lazy import value",
@@ -15,11 +16,14 @@ FILES = {
     "credentials.py": "",
     "package/__init__.py": "",
     "package/inner/part.py": "",
+    "package/local_settings.py": "",
+    "package/secrets/production.py": "",
     "package/.env": "",
     "package/key.pem": "",
     "package/.git/hook.py": "",
     "namespace/part.py": "",
     "data/generate.py": "",
+    "settings.py": "",
     "large.py": "#" * 2000,
     "sys.py": "",
     ".env": "",
@@ -34,6 +38,7 @@ _modules.MODULE_BYTES = 1000
 print(*sorted(_modules.local_modules()))
 import package
 def never(): from torch.utils import data
+def nor(): from django.conf import settings
 """
 IMPORTED = ["imported.py", "lazy.py", "namespace/part.py"]
 
@@ -52,3 +57,13 @@ def test_sends_only_the_sources_that_a_program_imports(
     done = subprocess.run([sys.executable, *arguments], cwd=tmp_path, capture_output=True, text=True, check=True)
     assert done.stdout.split() == expected
     assert "the module large is not sent" in done.stderr
+
+
+def test_finds_the_modules_in_each_form_of_import() -> None:
+    source = """\ufeffimport a, b.part as alias, c  # import comment
+try: from d.part import name
+except ImportError: import e; import f
+importlib.import_module("g.part"), __import__('h')
+print("we import words from text")
+"""
+    assert _imported_by(source.encode()) == set("abcdefgh")
