@@ -39,9 +39,9 @@ STDERR_LINES = 20
 VERSION = "{} {}.{}".format(sys.implementation.name, *sys.version_info)
 PROBE = 'import sys; print(sys.implementation.name + " %d.%d" % sys.version_info[:2])'
 # The first line of standard input is the runtime if the inputs lack it, and the second the call if it is small.
-# The third has the options of `_task.main`.
+# The third has the options of `_task.main`. Base85 leaves more room for a call than Base64.
 BOOT = f"""import base64, os, runpy, sys
-path, data = os.path.abspath("{RUNTIME_FILE}"), base64.b64decode(sys.stdin.readline())
+path, data = os.path.abspath("{RUNTIME_FILE}"), base64.b85decode(sys.stdin.readline().strip())
 if data:
   with open(path + ".new", "wb") as file: file.write(data)
   os.replace(path + ".new", path)
@@ -168,7 +168,7 @@ class Packer:
                 raise
             # The inputs of a job that an executor started have the runtime, unless it came by standard input too.
             if not inherited:
-                self._inline_runtimes = [base64.b64encode(sources), base64.b64encode(runtime())]
+                self._inline_runtimes = [base64.b85encode(one) for one in (sources, runtime()) if len(one) < SPEC_BYTES]
         else:
             assert isinstance(folder.source, bytes)
             self._folder, self._shared = folder.source, [archive, folder]
@@ -208,8 +208,8 @@ class Packer:
                 spec["inputs"] = {**spec["inputs"], "rootDigest": tree[-1].name}
                 data = b""
             options = json.dumps({"threads": self._threads, "is_warm": call.warm is not None})
-            for inline in self._inline_runtimes:
-                spec["stdin"] = f"{inline.decode()}\n{base64.b64encode(data).decode()}\n{options}\n"
+            for inline in self._inline_runtimes if len(data) < SPEC_BYTES else ():
+                spec["stdin"] = f"{inline.decode()}\n{base64.b85encode(data).decode()}\n{options}\n"
                 if self._folder is not None or len(json_bytes(spec)) <= SPEC_BYTES:
                     specs.append(spec)
                     break

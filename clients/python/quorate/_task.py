@@ -209,7 +209,8 @@ def run_calls(call: bytes, outputs: str) -> Result | None:
 
 
 def main() -> None:
-    call = base64.b64decode(sys.stdin.readline()) or b"".join(map(read_piece, range(len(os.listdir(CALL_FOLDER)))))
+    inline = base64.b85decode(sys.stdin.readline().strip())
+    call = inline or b"".join(map(read_piece, range(len(os.listdir(CALL_FOLDER)))))
     options = json.loads(sys.stdin.readline())
     for name in THREAD_VARIABLES:
         os.environ.setdefault(name, str(options["threads"]))

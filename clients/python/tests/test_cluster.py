@@ -236,6 +236,8 @@ def test_works_with_a_token_that_cannot_upload(client: Client) -> None:
     team = Client(client.url, token_without_uploads(client))
     with Executor(spec=SMALL, client=team) as executor:
         assert executor.submit(lambda: Executor(spec=SMALL).submit(abs, -3).result()).result() == 3
+        # The documented size of a call must fit beside the runtime.
+        assert executor.submit(len, bytes(125 * 1024)).result() == 125 * 1024
 
 
 def test_the_jobs_of_a_killed_program_are_cancelled(client: Client) -> None:
