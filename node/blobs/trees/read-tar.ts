@@ -197,5 +197,7 @@ function damagedHeader(): Rejection {
 
 function unreadable(previous: string | null): Rejection {
   if (previous !== null) return invalid(`the archive is truncated or damaged after ${JSON.stringify(previous)}`);
-  return invalid('the body is not a tar archive, plain or with gzip; with curl, send it as --data-binary @FILE');
+  return invalid(
+    'the body is not a tar archive, plain or with gzip; with curl, send one with -T or --data-binary, not with -d',
+  );
 }
