@@ -62,7 +62,7 @@ describe('the example of a scheduler', () => {
     const artifacts = join(cluster().folder, name);
     const ended = await quorate('pipeline', 'run', '-C', folder, '--no-images', '--artifacts', artifacts, ...flags);
     const read = (path: string) => readFile(join(artifacts, 'tasks/results', path), 'utf8');
-    const runners = [...ended.stdout.matchAll(/try \d: \w+ on (\w+): .*(?:TRY|exit)/g)].map(([, runner]) => runner);
+    const runners = [...ended.stdout.matchAll(/try \d: \w+ on ([\w-]+): .*(?:TRY|exit)/g)].map(([, runner]) => runner);
     return { ...ended, read, runners };
   }
 
