@@ -43,9 +43,9 @@ public final class Scheduler {
   private static final int TASKS_AT_ONCE = 50;
   private static final int TRIES = 3;
   private static final int REQUEST_TRIES = 10;
-  private static final Duration LEASE = Duration.ofSeconds(30);
+  private static final Duration LEASE = Duration.ofSeconds(40);
   private static final Duration RENEWAL = Duration.ofSeconds(5);
-  private static final Duration POLL = Duration.ofSeconds(15);
+  private static final Duration POLL = Duration.ofSeconds(10);
   private static final String RESULTS = "results";
 
   /** The cluster itself repeats jobs whose machine is lost. Those that are lost, cancelled or expired stay so. */
@@ -185,7 +185,8 @@ public final class Scheduler {
   private static String uploadFolder(TreesApi trees) throws Exception {
     Path archive = Files.createTempFile("inputs", ".tar.gz");
     try {
-      var tar = new ProcessBuilder("tar", "-czf", archive.toString(), "--exclude=./" + RESULTS, "--exclude=.git", ".");
+      var tar = new ProcessBuilder(
+          "tar", "-czf", archive.toString(), "--exclude=./" + RESULTS, "--exclude=.git", "--exclude=.env", ".");
       if (tar.inheritIO().start().waitFor() != 0) throw new IOException("the folder could not be packed");
       return repeat(() -> trees.uploadTree(archive.toFile()).execute()).getRootDigest();
     } finally {

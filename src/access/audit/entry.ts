@@ -78,6 +78,7 @@ export const AUDIT_KINDS = [
   'storage',
   'testRun',
   'token',
+  'tree',
 ] as const;
 export type AuditKind = (typeof AUDIT_KINDS)[number];
 

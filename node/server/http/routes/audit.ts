@@ -10,7 +10,15 @@ import { handle, json, type Route } from '../requests/route.ts';
 import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
 
 /** What is recorded without a request to an endpoint. */
-const OTHER_ACTIONS = ['joinCluster', 'recoverCluster', 'runPrivileged', 'several', 'unreadable', 'useSecrets'];
+const OTHER_ACTIONS = [
+  'connectToJob',
+  'joinCluster',
+  'recoverCluster',
+  'runPrivileged',
+  'several',
+  'unreadable',
+  'useSecrets',
+];
 /** Refused requests of other protocols are named by their route or their gRPC method. */
 const OF_OTHER_PROTOCOL = /^([A-Z]+ \/[!-~]*|[A-Z]\w*\.[A-Z]\w*)$/;
 
