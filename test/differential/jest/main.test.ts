@@ -33,13 +33,13 @@ describe('with jest', needs('jest'), () => {
   test('runs exactly the files of the batch, continuing after failures', async () => {
     const jest = { bail: 1, cacheDirectory: 'cache', transform: {} };
     const files = {
-      'package.json': JSON.stringify({ scripts: { test: 'jest --watchAll --max-workers 2' }, jest }),
+      'package.json': JSON.stringify({ jest }),
       't/a.test.js': SOURCE,
       't/a.test.jsx': SOURCE,
       't/b.test.js': 'missing()',
       'c.test.js': SOURCE,
     };
-    const suite = await suiteOf(files, ['npm', 'test', '--', '/t/']);
+    const suite = await suiteOf(files, ['jest', '--watchAll', '--max-workers', '2', '/t/']);
     const tests = await suite.list();
     expect(tests.map(({ id }) => id)).toEqual(['t/a.test.js', 't/a.test.jsx', 't/b.test.js']);
     const { summary, cases, output } = await suite.run(tests.toSpliced(1, 1));

@@ -21,6 +21,8 @@ const REPEATS_SPEC = /\/batch$|\/groups\/:id\/jobs$|\/schedules$/;
 const WITH_NUL = /(^|\.)(labels|attributes|stdin|label)$/;
 /** No response shows them, or only in another form. */
 const NOT_SHOWN = /^(value|token|signature|passphrase|removeVariables\..*)$/;
+/** This route needs a label, and its response is only a count. */
+const CANCEL_BY_LABEL = '/v1/jobs/cancel';
 
 /** The fields without which most methods would refuse a request before they look at the others. */
 const DIGEST = { hash: digestOf('{}').slice('sha256:'.length), sizeBytes: 2n };
@@ -115,7 +117,7 @@ function faultOf(
     // Other protocols have parameters that are ignored.
     if ((mustRefuse || field.choices.length > 0) && (isOwn || part === 'body')) return 'is accepted';
     const isShown = isOwn && part === 'body' && endpoint.body?.kind === 'json' && !NOT_SHOWN.test(field.name);
-    return isShown && !text.includes(JSON.stringify(value)) ? 'is changed' : null;
+    return isShown && endpoint.path !== CANCEL_BY_LABEL && !text.includes(JSON.stringify(value)) ? 'is changed' : null;
   }
   // A malformed id is answered as one that does not exist.
   if (
@@ -138,8 +140,9 @@ describe('a bad value is refused or kept as it is, and never makes a request fai
     const key = endpoint.path.startsWith('/v1/session') && { key: `qkey_${'0'.repeat(64)}` };
     // This node is also the server of connections, and verifies their token.
     const verified = endpoint.path.startsWith('/v1/gitlab-connections') && { token: runnerToken };
+    const labels = endpoint.path === CANCEL_BY_LABEL && { 'labels.*': { x: 'x' } };
     const ids = endpoint.path.startsWith('/v1/')
-      ? { ...own, ...key, ...verified }
+      ? { ...own, ...key, ...verified, ...labels }
       : { ...own, id: '1', token: runnerToken };
     const schemas = schemasOf(endpoint);
     const valid: Request = Object.fromEntries(schemas.map(([part, schema]) => [part, smallestValue(schema, ids)]));
