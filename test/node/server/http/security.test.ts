@@ -111,6 +111,8 @@ describe('authentication', async () => {
   it.each(
     routes
       .filter(({ scope }) => scope !== 'public' && scope !== 'anyToken')
+      // This route names no job, and has a test of its own.
+      .filter(({ path }) => path !== '/v1/jobs/cancel')
       .map((route) => [`${route.method} ${route.path}`, route] as const),
   )('%s serves a job token only for the job itself', async (_name, route) => {
     const { ask } = await serveJob();
@@ -121,6 +123,13 @@ describe('authentication', async () => {
     expect(other.status === 403).toBe(!made.has(route));
     const own = await ask(route.method, route.path.replace(':id', JOB).replace(':hash', 'a'.repeat(64)), { headers });
     expect(own.status === 403).toBe(!made.has(route) && !ownJob.has(route));
+  });
+
+  it('lets a job cancel only its own children by label', async () => {
+    const { core, ask } = await serveJob();
+    await ask('POST', '/v1/jobs/cancel', { headers: { authorization: 'Bearer job' }, json: { labels: { a: 'b' } } });
+    const searches = core.calls.filter(({ method }) => method === 'jobs.cancelAll').map((call) => call.arguments[1]);
+    expect(searches).toMatchObject([{ filter: { parent: JOB, label: { a: 'b' } } }]);
   });
 
   it('lets a job list its own children only', async () => {
