@@ -9,7 +9,7 @@ export function isOptionalList({ shape, def }: z.ZodObject, name: string): boole
 
 /**
  * Deletes the optional lists that are null from a request that is not validated yet. The OpenAPI document allows null
- * there, so that generated clients can tell an omitted list from an empty one.
+ * there, so that generated clients can distinguish an omitted list from an empty one.
  */
 export function omitNullLists(schema: z.core.$ZodType, value: unknown): void {
   if (typeof value !== 'object' || value === null) return;

@@ -29,7 +29,7 @@ export class ScriptWorkers implements AsyncDisposable {
   first: HeldScript | null = null;
   /** Whether an assistant has taken part in a start. */
   haveHelped = false;
-  /** What the first worker has been told, by the keys of its starts. */
+  /** The answers that the first worker has received, by the keys of its starts. */
   readonly #answers = new Map<string, Answer>();
   /** The starts whose tests are running, and for how much longer their retries may wait for assistants. */
   readonly #open = new Map<DividedStart, { patienceMs: number }>();

@@ -96,7 +96,7 @@ export interface StepControl {
   readonly onOutput?: (chunk: Uint8Array) => void;
   /** Called when the step opens the FIFO of `Framework.select`, with a function that fills it. Absent: it has none. */
   readonly onWaiting?: (select: (selection: string) => void) => void;
-  /** Turns the time limits off while the step waits for others, or starts them anew. */
+  /** Suspends the step's time limits while it waits for other steps, or restarts them. */
   readonly pauseLimits?: (isPaused: boolean) => void;
 }
 

@@ -88,7 +88,7 @@ function parameterSchema(schema: JsonSchema): JsonSchema {
   const { type, format, items } = schema;
   if (type === 'integer') return { ...schema, allOf: [{ type, format }, { type: 'number' }] } as JsonSchema;
   if (type === 'array') return { ...schema, allOf: [{ type, items }, { anyOf: [{ type }, items] }] } as JsonSchema;
-  // Any other union stays a class. Without a default, generated clients do not send it unless they are told to.
+  // Any other union stays a class. Without a default, generated clients send it only if the caller sets it.
   const { default: _, ...withoutDefault } = schema;
   return Array.isArray(type) ? withoutDefault : schema;
 }

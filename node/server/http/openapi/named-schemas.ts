@@ -44,7 +44,7 @@ export class NamedSchemas {
 
   #visitParts({ oneOf, ...schema }: JsonSchema, name: string, source: Source): JsonSchema {
     const visit = (part: unknown, place: string): JsonSchema => this.#visit(part as JsonSchema, place, source);
-    // Generated clients cannot tell the members of `oneOf` apart by a constant. The members exclude each other anyway.
+    // Generated clients cannot distinguish the members of `oneOf` by a constant, so it becomes `anyOf`.
     const { properties, items, additionalProperties, anyOf = oneOf } = schema;
     const fields = Object.entries(properties ?? {}).map(([key, field]) => [key, visit(field, name + pascalCase(key))]);
     const placeOf = (member: JsonSchema): string => (isUnion({ anyOf: anyOf ?? [] }) ? name + variantOf(member) : name);
@@ -74,7 +74,7 @@ function isUnion({ anyOf = [] }: JsonSchema): boolean {
   return anyOf.filter(({ type }) => type !== 'null').length > 1;
 }
 
-/** Tells a member of a union from the others: by the value of its tag, or else by its first field. */
+/** Names a member of a union by the value of its tag, or else by its first field. */
 function variantOf({ properties = {}, required = [] }: JsonSchema): string {
   const fields = required.map((name) => (properties[name] ?? {}) as JsonSchema);
   const tag = fields.map((field) => field.const ?? field.enum?.[0]).find((value) => typeof value === 'string');
