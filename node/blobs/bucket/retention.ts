@@ -1,19 +1,20 @@
 import { Fault } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import { topLevelOf } from '../../../src/projects/project-settings.ts';
 import type { SpaceUsage } from '../../../src/space/kinds.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import type { BlobUse } from '../local/blob-index.ts';
+import { readAccount } from '../local/accounts.ts';
+import type { BlobUse, UsedBlob } from '../local/blob-index.ts';
 import { Eviction, type EvictionDependencies } from '../local/eviction.ts';
 import { Surveyor } from '../local/survey.ts';
+import type { NeededBlobs } from '../needed/needed-blobs.ts';
 import type { CatalogChange } from './catalog-format.ts';
 import type { Catalog } from './catalog.ts';
 import type { Journal } from './journal.ts';
 
-export interface RetentionDependencies extends Pick<
-  EvictionDependencies,
-  'needed' | 'quotas' | 'releaseNames' | 'now'
-> {
+export interface RetentionDependencies extends Pick<EvictionDependencies, 'quotas' | 'releaseNames' | 'now'> {
+  readonly needed: EvictionDependencies['needed'] & Pick<NeededBlobs, 'isReferenced' | 'unknownContent'>;
   readonly catalog: Catalog;
   readonly journal: Pick<Journal, 'append' | 'round'>;
   /** The most bytes that the blobs in the bucket may have. */
@@ -98,18 +99,41 @@ export class Retention {
   }
 
   async #condemnExpired(time: Timestamp): Promise<void> {
-    const { catalog, needed } = this.#dependencies;
+    const { catalog } = this.#dependencies;
     const isExpired = ({ lastUse }: BlobUse): boolean => lastUse + this.#limits.bucketIdleMs <= time;
     let after: BlobUse | null = null;
     do {
       const page = await catalog.leastUsed({ limit: this.#limits.surveyBatch, after, where: isExpired });
-      if (page.blobs.length > 0) await this.#markNeeded();
-      for (const { name, size, lastUse } of page.blobs)
-        if (!needed.has(name, size)) this.#decide({ kind: 'condemn', name, lastUse });
+      for (const { name, lastUse } of await this.#unreferenced(page.blobs))
+        this.#decide({ kind: 'condemn', name, lastUse });
       if (this.#decided.size >= this.#limits.bucketSegmentChanges) await this.#commit();
       after = page.last;
     } while (after !== null && isExpired(after));
     await this.#commit();
+  }
+
+  /** The blobs to which nothing refers. A share or quota decides only what gives way in a full bucket, so none applies. */
+  async #unreferenced(blobs: readonly UsedBlob[]): Promise<readonly UsedBlob[]> {
+    if (blobs.length === 0) return [];
+    await this.#markNeeded();
+    const projects = await this.#projectsWithUnknownNeeds();
+    const mayBeNeeded = ({ account }: UsedBlob): boolean =>
+      account === null ? projects.size > 0 : projects.has(topLevelOf(readAccount(account).project));
+    return blobs.filter((blob) => !this.#dependencies.needed.isReferenced(blob.name, blob.size) && !mayBeNeeded(blob));
+  }
+
+  /**
+   * The top-level projects that need a folder whose content may become known again. An operator can bring a damaged object
+   * back, and the files of its folders must still exist then. A folder that the catalog does not list is lost for good.
+   */
+  async #projectsWithUnknownNeeds(): Promise<ReadonlySet<string>> {
+    const { catalog, needed } = this.#dependencies;
+    const projects = new Set<string>();
+    for (const { project, hasUnreadFolders, missingFolders } of needed.unknownContent()) {
+      const entries = await catalog.find(missingFolders);
+      if (hasUnreadFolders || entries.some((entry) => entry?.isDamaged === true)) projects.add(project);
+    }
+    return projects;
   }
 
   async #condemnExcess(): Promise<void> {

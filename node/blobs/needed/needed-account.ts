@@ -7,6 +7,7 @@ import {
   type NeededSize,
   type Precision,
   PRECISIONS,
+  type UnknownContent,
   USES,
 } from './needs.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
@@ -146,6 +147,14 @@ export class NeededAccount {
   /** As far as they have been read. */
   parts(): readonly NeededPart[] {
     return Array.from(this.#sets.values(), ({ project, use, bytes }) => ({ project, use, bytes }));
+  }
+
+  unknownContent(): Omit<UnknownContent, 'project'> {
+    const sets = [...this.#sets.values()];
+    return {
+      hasUnreadFolders: sets.some((set) => set.hasUnreadFolders),
+      missingFolders: sets.flatMap((set) => set.missingFolders),
+    };
   }
 
   async #readNew(uses: readonly Need['use'][]): Promise<void> {

@@ -20,6 +20,7 @@ import {
   type Precision,
   refuseOverSpace,
   type StorageLimits,
+  type UnknownContent,
 } from './needs.ts';
 
 export interface NeededBlobsDependencies {
@@ -62,6 +63,8 @@ export class NeededBlobs {
   #isKnown = false;
   #reviewedAt = Number.NEGATIVE_INFINITY;
   #marks: BloomFilter | null = null;
+  /** The blobs that jobs need beyond the share or the quota of their project. */
+  #overBudgetMarks: BloomFilter | null = null;
   #isStale = false;
   /** The marks were cleared, and not all are set again. */
   #isIncomplete = false;
@@ -203,12 +206,25 @@ export class NeededBlobs {
     return this.#marks !== null && (this.#marks.has(hash, size) || this.#marks.has(hash, null));
   }
 
+  /** Like `has`, but also true for a needed blob that may be evicted because its project is over its share or quota. */
+  isReferenced(name: BlobName, size: number): boolean {
+    return this.has(name, size) || this.#overBudgetMarks?.has(name.hash, size) === true;
+  }
+
+  /** The projects that may need blobs for which `isReferenced` is false. */
+  unknownContent(): readonly UnknownContent[] {
+    return Array.from(this.#accounts, ([project, account]) => ({ project, ...account.unknownContent() })).filter(
+      ({ hasUnreadFolders, missingFolders }) => hasUnreadFolders || missingFolders.length > 0,
+    );
+  }
+
   /** Clears marks of trees that are no longer needed and starts over. @returns false when there are none */
   forgetStale(): boolean {
     if (!this.#isStale) return false;
     this.#isStale = false;
     this.#isIncomplete = true;
     this.#marks?.clear();
+    this.#overBudgetMarks?.clear();
     for (const account of this.#accounts.values()) {
       account.restart();
       this.#changed.add(account);
@@ -238,11 +254,13 @@ export class NeededBlobs {
   }
 
   #open(project: string): NeededAccount {
+    const createMarks = (): BloomFilter => new BloomFilter(this.#limits.neededMarksBytes);
     return new NeededAccount(
       {
         readFolder: (name) => this.#readFolder(name),
         sizeOf: (name) => this.#sizeOf(name),
-        mark: (hash, size) => (this.#marks ??= new BloomFilter(this.#limits.neededMarksBytes)).add(hash, size),
+        mark: (hash, size) => (this.#marks ??= createMarks()).add(hash, size),
+        markOverBudget: (hash, size) => (this.#overBudgetMarks ??= createMarks()).add(hash, size),
         budget: () => Math.min(this.#shareOf(project), this.quotas.get(project) ?? Infinity),
         clock: this.#dependencies.clock,
       },

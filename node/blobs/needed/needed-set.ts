@@ -11,6 +11,8 @@ export interface NeededSetDependencies {
   readonly sizeOf: (name: BlobName) => Promise<number | null>;
   /** Protects a blob from eviction; with a size, only if it has that size. */
   readonly mark: (hash: string, size: number | null) => void;
+  /** Records a blob that is needed, but that the budget does not protect from eviction. */
+  readonly markOverBudget: (hash: string, size: number) => void;
 }
 
 export interface Totals {
@@ -34,6 +36,8 @@ interface Walk extends Totals {
   dropped: number;
   /** Some content was counted but not marked. */
   isCut: boolean;
+  /** Some folders were given up before they were read. */
+  hasSkippedFolders: boolean;
 }
 
 interface Unread {
@@ -106,6 +110,16 @@ export class NeededSet {
     return unread.size === 0 && missing.size === 0 && !isCut;
   }
 
+  /** Whether the set may contain blobs that the walk has not seen, apart from those in `missingFolders`. */
+  get hasUnreadFolders(): boolean {
+    return this.#walk.hasSkippedFolders || !this.isRead;
+  }
+
+  /** The folders that no member had, or that are invalid. */
+  get missingFolders(): readonly BlobName[] {
+    return [...this.#walk.missing].filter(({ content }) => content === 'tree').map(({ name }) => name);
+  }
+
   add(need: Need): void {
     this.#needs.set(keyOfNeed(need), need);
     this.#walk.added.set(keyOfNeed(need), need);
@@ -137,6 +151,7 @@ export class NeededSet {
     this.#walk.added.clear();
     this.#walk.unread.clear();
     this.#walk.isCut = true;
+    this.#walk.hasSkippedFolders = true;
   }
 
   /**
@@ -179,8 +194,9 @@ export class NeededSet {
   #keep({ hash, size }: Digest, budget: number): void {
     // Declared sizes can be so large that sums of them would lose their precision.
     this.#count({ bytes: Math.min(size, LIMITS.blobBytes), folders: 0, files: 1 });
-    if (this.#totals.bytes <= budget) this.#dependencies.mark(hash, size);
-    else this.#walk.isCut = true;
+    if (this.#totals.bytes <= budget) return this.#dependencies.mark(hash, size);
+    this.#dependencies.markOverBudget(hash, size);
+    this.#walk.isCut = true;
   }
 
   #enqueue(one: Unread): void {
@@ -206,5 +222,14 @@ export class NeededSet {
 
 function newWalk(needs: Iterable<readonly [string, Need]>): Walk {
   const sets = { added: new Map(needs), unread: new Set<Unread>(), missing: new Set<Unread>() };
-  return { ...sets, seen: new Set(), bytes: 0, folders: 0, files: 0, dropped: 0, isCut: false };
+  return {
+    ...sets,
+    seen: new Set(),
+    bytes: 0,
+    folders: 0,
+    files: 0,
+    dropped: 0,
+    isCut: false,
+    hasSkippedFolders: false,
+  };
 }

@@ -1,5 +1,6 @@
 import { formatSize } from '../../../src/api/wording/format.ts';
 import { type Refusal, refuseOver } from '../../../src/base/refusal.ts';
+import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { NAME_KINDS, type NameKind } from '../../../src/space/kinds.ts';
 
@@ -24,6 +25,14 @@ export interface Need {
 /** The size of all that a project needs for one use, with one copy of each blob. */
 export interface NeededPart extends Pick<Need, 'project' | 'use'> {
   readonly bytes: number;
+}
+
+/** Why the marks may lack blobs that a top-level project needs: the content of some of its folders is unknown. */
+export interface UnknownContent {
+  readonly project: string;
+  /** True if the project has more entries than a node tracks, or its latest needs have not been read yet. */
+  readonly hasUnreadFolders: boolean;
+  readonly missingFolders: readonly BlobName[];
 }
 
 /** The names of one project and kind. */

@@ -1,4 +1,5 @@
 import type { BatchOptions, HeldBlob, OpenBlob, Stored } from '../../../node/blobs/api/blob-store.ts';
+import type { RetentionDependencies } from '../../../node/blobs/bucket/retention.ts';
 import { type ByteRange, clampRange, concat } from '../../../node/blobs/bytes/blob-bytes.ts';
 import type { BlobIndex, IndexedBlob, UsedBlob } from '../../../node/blobs/local/blob-index.ts';
 import { Eviction, type EvictionDependencies } from '../../../node/blobs/local/eviction.ts';
@@ -42,8 +43,16 @@ type Totals = 'storeId' | 'blobs' | 'bytes' | 'addedBytes';
 /** The disk is full when a fault says so. This size only decides when uploads begin and which blobs are cached. */
 const CAPACITY_BYTES = 2000;
 
-export function neededBy(isNeeded: (name: BlobName) => boolean): EvictionDependencies['needed'] {
-  return { mark: async () => true, has: isNeeded, forgetStale: () => false, parts: () => [], crowding: () => [] };
+export function neededBy(isNeeded: (name: BlobName) => boolean): RetentionDependencies['needed'] {
+  return {
+    mark: async () => true,
+    has: isNeeded,
+    isReferenced: isNeeded,
+    unknownContent: () => [],
+    forgetStale: () => false,
+    parts: () => [],
+    crowding: () => [],
+  };
 }
 
 /** `LocalStore` in memory, with the real pins and eviction. An operation takes effect at some time before it returns. */

@@ -45,7 +45,7 @@ export const YEAR_BUCKET_MISTAKES: readonly Mistake[] = [
   {
     name: 'needed blobs expire in the bucket',
     mutations: [
-      { file: RETENTION, find: 'if (!needed.has(name, size)) this', replace: 'this' },
+      { file: RETENTION, find: '!this.#dependencies.needed.isReferenced(blob.name, blob.size) &&', replace: '' },
       { file: RETENTION, find: 'needed.has(name, size) || condemnedAt >', replace: 'condemnedAt >' },
     ],
   },

@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import type { Need } from '../../../../node/blobs/needed/needs.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
+import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
+import { digestOf } from '../../../support/digest-of.ts';
 import {
   blobOf,
   blobsOf,
@@ -24,6 +26,22 @@ function need({ a }: BucketCluster, blobs: readonly TestBlob[]): void {
     project: 'team',
     use: 'names',
     content: 'blob',
+    digest: formatName(name),
+  }));
+  a.need({ kind: 'all', needed });
+}
+
+function folderOf(files: readonly TestBlob[]): TestBlob {
+  const entries = files.map(({ name }, at) => ({ name: `file${at}`, digest: name, executable: false, mode: null }));
+  const bytes = Buffer.from(encodeDirectory({ files: entries, directories: [], symlinks: [] }));
+  return { name: digestOf(bytes), bytes };
+}
+
+function needInputs({ a }: BucketCluster, folders: readonly TestBlob[]): void {
+  const needed = folders.map(({ name }): Need => ({
+    project: 'team/app',
+    use: 'inputs',
+    content: 'tree',
     digest: formatName(name),
   }));
   a.need({ kind: 'all', needed });
@@ -150,6 +168,64 @@ describe('retention in the bucket', () => {
     cluster.log.leader = 'a';
     await expect.poll(async () => (await statusOf(cluster.a)).failure?.message).toMatch(/nothing is deleted/);
     expect(await kept(cluster)).toBe(2);
+  });
+
+  it('keeps the inputs of a project that is over its quota while it has room', async () => {
+    const cluster = await BucketCluster.start();
+    const files = blobsOf(3, KIB, 2);
+    const folder = folderOf(files);
+    await cluster.store([folder, ...files, BLOB]);
+    cluster.a.need({ kind: 'limits', limits: { quotas: new Map([['team', KIB]]), exempt: 'none' } });
+    needInputs(cluster, [folder]);
+    await cluster.collect(IDLE_MS);
+    await cluster.collect(GRACE_MS);
+    expect(await exists(cluster, BLOB)).toBe(false);
+    await expectReadable(cluster.a, [folder, ...files]);
+  });
+
+  it('keeps the inputs of a project that has more files than a member tracks', async () => {
+    const cluster = await BucketCluster.start({ limits: { projectFiles: 1 } });
+    const files = blobsOf(2, KIB, 2);
+    const folders = files.map((file) => folderOf([file]));
+    await cluster.store([...folders, ...files]);
+    needInputs(cluster, folders);
+    await cluster.collect(IDLE_MS);
+    await cluster.collect(GRACE_MS);
+    await expectReadable(cluster.a, [...folders, ...files]);
+  });
+
+  it('keeps the files of a damaged folder that is needed, and lets the blobs of other projects expire', async () => {
+    const cluster = await BucketCluster.start();
+    const file = blobOf(2, KIB);
+    const folder = folderOf([file]);
+    await cluster.store([folder]);
+    const [objectOfFolder = ''] = cluster.objects;
+    await put(cluster.a, file, { project: 'team/app' });
+    await put(cluster.a, BLOB, { project: 'other' });
+    await cluster.uploaded();
+    await cluster.loseDisks();
+    cluster.bucket.objects.delete(objectOfFolder);
+    await cluster.collect();
+    expect((await statusOf(cluster.a)).damagedBlobs).toBe(1);
+
+    needInputs(cluster, [folder]);
+    await cluster.collect(IDLE_MS);
+    await cluster.collect(GRACE_MS);
+    expect(await exists(cluster, BLOB)).toBe(false);
+    expect(await exists(cluster, file)).toBe(true);
+
+    needInputs(cluster, []);
+    await cluster.collect();
+    await cluster.collect(GRACE_MS);
+    expect(await exists(cluster, file)).toBe(false);
+  });
+
+  it('lets blobs expire although a needed folder is lost for good', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([BLOB]);
+    needInputs(cluster, [folderOf([blobOf(2, KIB)])]);
+    await cluster.collect(IDLE_MS);
+    expect(await kept(cluster)).toBe(0);
   });
 
   it('lets names with too many folders give way although it has room', async () => {
