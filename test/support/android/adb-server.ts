@@ -40,6 +40,8 @@ export class AdbServer {
   readonly requests: string[] = [];
   /** `silent` accepts connections and never answers; `closing` closes them at once. */
   behaviour: 'answering' | 'silent' | 'closing' = 'answering';
+  /** These requests are never answered. */
+  readonly ignored = new Set<string>();
   readonly forwards = new Mappings();
   /** The sockets on which every device listens, such as `tcp:6790`. */
   readonly deviceSockets = new Map<string, (socket: Socket, serial: string) => void>();
@@ -107,7 +109,7 @@ export class AdbServer {
     const request = await readText(socket);
     this.requests.push(request);
     if (this.behaviour === 'closing') socket.destroy();
-    if (this.behaviour !== 'answering') return;
+    if (this.behaviour !== 'answering' || this.ignored.has(request)) return;
     const { service, ...target } = HOST_REQUEST.exec(request)?.groups ?? {};
     if (service === undefined) return this.#serveDevice(socket, request, selected);
     const wanted: Target | undefined = SWITCH_REQUEST.exec(service)?.groups;

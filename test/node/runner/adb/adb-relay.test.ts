@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { CLEAN_UP_SCRIPT } from '../../../../node/platform/android-clean-up.ts';
 import { AdbConnection, adbMessage } from '../../../../node/platform/net/adb-connection.ts';
 import { openAdbRelay } from '../../../../node/runner/adb/adb-relay.ts';
@@ -233,6 +233,25 @@ it.each(['process', 'sandbox'] as const)('keeps the forwards and reverses of the
   }
   expect([...adb.forwards.bySource.keys()]).toEqual(['tcp:10', 'tcp:11']);
   expect([...adb.reversesOf('mine').bySource.keys()]).toEqual(['tcp:10', 'tcp:11']);
+});
+
+it.each(['host:list-forward', 'reverse:list-forward'])('uses a device, without reverses, if %s hangs', async (list) => {
+  const adb = await serverWith('mine');
+  adb.ignored.add(list);
+  // Fake timers do not affect these signals.
+  const deadlines = new Map<number, AbortController>();
+  const timeout = vi
+    .spyOn(AbortSignal, 'timeout')
+    .mockImplementation((ms) => deadlines.getOrInsert(ms, new AbortController()).signal);
+  onTestFinished(() => timeout.mockRestore());
+  const relay = relayTo({ mine: adb }, 'process');
+  await expect.poll(() => adb.requests).toContain(list);
+  timeout.mockRestore();
+  deadlines.get(Math.min(...deadlines.keys()))?.abort();
+
+  expect(await relay.ask('host:transport-any', 'shell:echo a')).toBe('OKAYOKAYa\n');
+  expect(await relay.ask('host:transport-any', 'reverse:forward:tcp:1;tcp:2')).toContain('so it gets none');
+  expect(adb.reversesOf('mine').list()).toBe('');
 });
 
 it('lets a plain process replace a forward that its device had before', async () => {
