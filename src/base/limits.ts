@@ -40,7 +40,7 @@ export const LIMITS = {
   bucketUploadMs: 24 * 60 * 60 * 1000,
   /** A worker can use the signed address of a blob in the bucket for this long. */
   bucketAddressMs: 5 * 60 * 1000,
-  /** After the bucket has failed for a worker, that worker loads files only from members for this long. */
+  /** A worker avoids a bucket that has failed for this long, and asks this often whether the cluster has one. */
   bucketPauseMs: 5 * 60 * 1000,
   /** Segments in the journal of the bucket since its last checkpoint. Uploads wait while it is full. */
   bucketSegments: 65_536,

@@ -44,6 +44,8 @@ export interface AddressedRun extends AddressedBlob {
 export interface LocatedFiles {
   readonly runs: readonly AddressedRun[];
   readonly large: readonly AddressedFile[];
+  /** Absent if the cluster has a bucket. */
+  readonly hasBucket?: false;
 }
 
 /** A short body is passed whole, because a stream between threads takes three more messages. */

@@ -13,7 +13,7 @@ export interface TreeLocationsDependencies extends Pick<TreeBlobs, 'readFolder' 
   bucket(): { locate(files: readonly Digest[]): Promise<LocatedFiles> } | null;
 }
 
-const NOTHING: LocatedFiles = { runs: [], large: [] };
+const NO_BUCKET: LocatedFiles = { runs: [], large: [], hasBucket: false };
 /** Memory for the answers of all trees. */
 const CACHE_BYTES = 32 * 1024 * 1024;
 
@@ -35,7 +35,7 @@ export class TreeLocations {
   /** As `WorkerBlobs.locateTree`. */
   async locate(root: BlobName): Promise<Uint8Array> {
     const bucket = this.#dependencies.bucket();
-    if (bucket === null) return encode(NOTHING);
+    if (bucket === null) return encode(NO_BUCKET);
     const key = formatName(root);
     const compute = async (): Promise<Uint8Array> => {
       const answer = encode(await bucket.locate(await this.#filesOf(root)));

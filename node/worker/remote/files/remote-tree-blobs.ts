@@ -9,7 +9,7 @@ import { inBatches } from '../../../blobs/bytes/index.ts';
 import { DIRECTORY_BYTES_MAX } from '../../../blobs/trees/index.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
 import type { Downloads, Route } from './downloads.ts';
-import { TreeInBucket, type TreeInBucketDependencies } from './tree-in-bucket.ts';
+import { TreeInBucket, type TreeInBucketDependencies, type TreeLocation } from './tree-in-bucket.ts';
 import { sizeIn, TreeRoutes } from './tree-routes.ts';
 import type { Upload } from './upload.ts';
 
@@ -42,6 +42,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
   readonly #ahead = bytesCache(AHEAD_BYTES);
   readonly #trees = new Map<TreeRoutes, TreeInBucket>();
   readonly #memoryForRuns = { freeBytes: RUN_BYTES };
+  #noBucketUntil = Number.NEGATIVE_INFINITY;
 
   constructor(dependencies: RemoteTreeBlobsDependencies) {
     this.#dependencies = dependencies;
@@ -53,7 +54,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
     const inBucket = new TreeInBucket({
       ...this.#dependencies,
       listFiles: () => routes.listFiles(),
-      locate: () => this.#dependencies.downloads.locate(root),
+      locate: () => this.#locate(root),
       memory: this.#memoryForRuns,
     });
     this.#trees.set(routes, inBucket);
@@ -150,6 +151,15 @@ export class RemoteTreeBlobs implements TreeBlobs {
 
   checkDisk(): Promise<void> {
     return this.#dependencies.check();
+  }
+
+  /** A cluster can get a bucket at any time, so its absence is remembered only for a while. */
+  async #locate(root: BlobName): Promise<TreeLocation | null> {
+    const { downloads, clock } = this.#dependencies;
+    if (clock() < this.#noBucketUntil) return null;
+    const location = await downloads.locate(root);
+    if (location?.hasBucket === false) this.#noBucketUntil = clock() + LIMITS.bucketPauseMs;
+    return location;
   }
 
   /** Small files, in order, from the bucket or else from members. */

@@ -88,7 +88,7 @@ describe('the addresses of a tree', () => {
   it('do not exist while the bucket fails, or without one', async () => {
     const cluster = await BucketCluster.startWithoutBucket();
     await cluster.a.putMany([...OWN, INNER], { keepUntil: null });
-    expect(await locate(cluster, INNER)).toEqual(NOTHING);
+    expect(await locate(cluster, INNER)).toEqual({ ...NOTHING, hasBucket: false });
     await cluster.setBucket();
     await cluster.uploaded();
     cluster.bucket.isDown = true;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type AddressedRun, LOCATED, type ProvenRead } from '../../../../node/blobs/index.ts';
 import { ProvenReads } from '../../../../node/blobs/workers/proven-reads.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
@@ -9,6 +9,7 @@ import type { BlobClient } from '../../../../node/server/blobs/blob-client.ts';
 import { REASONS } from '../../../../node/server/workers/file-rights.ts';
 import { TreeInBucket } from '../../../../node/worker/remote/files/tree-in-bucket.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { type BlobName, type Digest, formatName } from '../../../../src/content/cas/digest.ts';
 import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
 import { digestOf } from '../../../support/digest-of.ts';
@@ -71,7 +72,7 @@ async function setUp(change: (bytes: Buffer) => Buffer | null = (bytes) => bytes
     await transfers.materialise([{ root, at: '' }], folder, 'shared', signal);
     for (const [at, bytes] of contents.entries()) expect(readFileSync(join(folder, `${at}`)).equals(bytes)).toBe(true);
   };
-  return { ...member, bucketReads, expectLoaded };
+  return { ...member, located, bucketReads, expectLoaded };
 }
 
 describe('a worker that lacks a tree of many files', () => {
@@ -101,6 +102,20 @@ describe('a worker that lacks a tree of many files', () => {
     member.unknownPaths.add('locate');
     await member.expectLoaded();
     expect(member.bucketReads).toEqual([]);
+  });
+
+  it('does not ask a cluster without a bucket again for a while', async () => {
+    const member = await setUp();
+    Object.assign(member.located, { runs: [], large: [], hasBucket: false });
+    const countAfterNewTree = async (seed: number): Promise<number> => {
+      await member.expectLoaded([sample(seed, LARGE.length), ...PACKED.map((_, at) => Buffer.from(`${seed} ${at}`))]);
+      return member.paths.filter((path) => path === 'locate').length;
+    };
+    expect(await countAfterNewTree(101)).toBe(1);
+    expect(await countAfterNewTree(102)).toBe(1);
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + LIMITS.bucketPauseMs);
+    onTestFinished(() => clock.mockRestore());
+    expect(await countAfterNewTree(103)).toBe(2);
   });
 
   it('asks for no addresses if the tree has few files, or most of them are cached', async () => {
