@@ -1,6 +1,6 @@
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 
-/** Why attempts on this machine cannot start yet, for the explanation of a job. */
+/** Why attempts on this machine cannot start yet or cannot store their outputs, for the explanation of a job. */
 export class InputWaits {
   readonly #reasons = new Map<string, string>();
 
@@ -12,7 +12,7 @@ export class InputWaits {
     this.#reasons.delete(attemptName(attempt));
   }
 
-  /** Null when the attempt does not wait for inputs. */
+  /** Null when the attempt does not wait. */
   reasonOf(attempt: AttemptKey): string | null {
     return this.#reasons.get(attemptName(attempt)) ?? null;
   }

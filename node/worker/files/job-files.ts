@@ -211,6 +211,7 @@ export class JobFiles {
 
   /** Waits while too few members are reachable, or their disks wait for the bucket. @throws the error of the last try */
   async #keepWithCopies(attempt: AttemptKey, places: OutputPlaces): Promise<Outputs | null> {
+    const { waits, logger } = this.#dependencies;
     const began = performance.now();
     const stopped = new AbortController();
     this.#working.set(attemptName(attempt), stopped);
@@ -224,7 +225,9 @@ export class JobFiles {
           const isOver = performance.now() - began >= storingWaitMs(err);
           if (!isUnavailable(err) || isOver || stopped.signal.aborted) throw err;
           if (retries === 0) stopped.signal.addEventListener('abort', () => abandoned.reject(err));
-          this.#dependencies.logger.warn({ err, ...attempt }, 'the outputs of a job wait until they can be stored');
+          if (isBucketFault(err)) waits.set(attempt, `room for its outputs: ${err.message}`);
+          else waits.clear(attempt);
+          logger.warn({ err, ...attempt }, 'the outputs of a job wait until they can be stored');
           const pauseMs = backoffMs(retries, { minMs: RETRY_MS, maxMs: LONGEST_PAUSE_MS });
           await sleepOrAbort(pauseMs, { signal: stopped.signal, ref: false });
           if (stopped.signal.aborted) throw err;
@@ -232,6 +235,7 @@ export class JobFiles {
       }
     } finally {
       this.#working.delete(attemptName(attempt));
+      waits.clear(attempt);
     }
   }
 

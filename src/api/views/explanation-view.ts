@@ -148,7 +148,9 @@ const live = z.object({
     ),
   waitsFor: z
     .exactOptional(z.string())
-    .describe('What keeps it from starting, such as inputs on nodes that cannot be reached.'),
+    .describe(
+      'What keeps it from starting, such as inputs on nodes that cannot be reached, or from storing its outputs.',
+    ),
   makesRoomFor: z
     .object({ job: z.string(), priority: z.number(), since: time })
     .nullable()

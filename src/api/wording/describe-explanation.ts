@@ -105,7 +105,7 @@ function describeLive({
   preempted,
 }: Live): readonly string[] {
   const place = `attempt ${attempt} on runner ${runner}`;
-  const wait = waitsFor?.replace(/^its inputs:/, 'it waits for $&');
+  const wait = waitsFor?.replace(/^(its inputs|room for its outputs):/, 'it waits for $&');
   const head = wait === undefined ? [`${state}: ${place}`] : [`${state}: ${wait}`, `  ${place}`];
   const preempting =
     makesRoomFor === null

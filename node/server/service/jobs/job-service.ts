@@ -9,7 +9,7 @@ import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type FinalJob, isFinal, type Job, type JobState } from '../../../../src/jobs/job.ts';
 import { type DependencyOutcome, purgedJob } from '../../../../src/state/member.ts';
-import type { Command } from '../../../../src/state/index.ts';
+import { bucketOf, type Command } from '../../../../src/state/index.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
 import type { Member } from '../../member/member.ts';
@@ -60,7 +60,9 @@ export class JobService {
     const explanation = toExplanationView(this.#replica.state, await this.#jobs.get(id), Date.now());
     // It became final while the database was read.
     if (explanation === null) return this.explain(id, consistency);
-    if (explanation.state !== 'assigned') return explanation;
+    if (explanation.state !== 'assigned' && explanation.state !== 'running') return explanation;
+    // A running job reports only a wait for the bucket, so other clusters save the request.
+    if (explanation.state === 'running' && bucketOf(this.#replica.state) === null) return explanation;
     const { runner, attempt } = explanation;
     const waitsFor = await this.#inquiry.attemptWait(runner as NodeId, { job: id, attempt });
     return waitsFor === null ? explanation : { ...explanation, waitsFor };

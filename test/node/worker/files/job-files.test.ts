@@ -389,14 +389,17 @@ describe('while the bucket fails', () => {
     expect(await prepared).toMatchObject({ end: { outcome: 'lost', reason: 'its inputs: the bucket has failed' } });
   });
 
-  it('outputs wait for room', async () => {
+  it('outputs wait for room, and the job says why', async () => {
     vi.useFakeTimers();
+    const waits = new InputWaits();
     const keep = vi.fn<JobTrees['keep']>().mockRejectedValue(fault);
-    const files = await open({ trees: { keep } });
+    const files = await open({ waits, trees: { keep } });
     const end = files.withOutputs(key, jobWith({ outputs: ['a'] }), ending());
     await vi.advanceTimersByTimeAsync(LIMITS.bucketWaitMs / 2);
+    expect(waits.reasonOf(key)).toBe('room for its outputs: the bucket has failed');
     keep.mockResolvedValue(LEFT);
     await vi.advanceTimersByTimeAsync(60_000);
     expect(await end).toMatchObject({ outcome: 'succeeded', outputs: LEFT });
+    expect(waits.reasonOf(key)).toBeNull();
   });
 });

@@ -122,6 +122,10 @@ it.each<[string, ExplanationView]>([
   ['no pool suits it', queued({ pools: [{ name: 'p', outlook: 'unsuitable' }] })],
   ['waiting: deadlock: it needs memory', { state: 'waiting', why: 'group', deadlock: 'it needs memory' }],
   ['assigned: it waits for its inputs: away', { ...LIVE, state: 'assigned', waitsFor: 'its inputs: away' }],
+  [
+    'running: it waits for room for its outputs: away',
+    { ...LIVE, state: 'running', waitsFor: 'room for its outputs: away' },
+  ],
 ])('says in the first line: %s', (answer, explanation) => {
   expect(describeExplanation(explanation)[0]).toContain(answer);
 });

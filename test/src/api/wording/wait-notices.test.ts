@@ -51,6 +51,10 @@ it.each<[string, ExplanationView]>([
   expect(await watch((_id, check) => (check < 7 ? explanation : { ...LIVE, state: 'running' }))).toEqual([]);
 });
 
+it('does not say that a job whose outputs wait has not started', async () => {
+  expect(await watch(() => ({ ...LIVE, state: 'running', waitsFor: 'room for its outputs: away' }))).toEqual([]);
+});
+
 it('reports a new reason, but not new amounts', async () => {
   expect(await watch((_, check) => (check < 10 ? limited(3000, check * 100) : BLOCKED))).toHaveLength(2);
 });

@@ -9,6 +9,7 @@ import { type JobId, lineId } from '../../../../../src/base/ids.ts';
 import type { Grant } from '../../../../../src/access/grants.ts';
 import type { Job, JobState } from '../../../../../src/jobs/job.ts';
 import type { Command } from '../../../../../src/state/proposal.ts';
+import { LATEST_LEVEL } from '../../../../../src/state/tables/cluster-level.ts';
 import { ClusterState } from '../../../../../src/state/tables/state.ts';
 import {
   assign,
@@ -23,6 +24,7 @@ import {
   submit,
   TestReplica,
 } from '../../../../src/builders.ts';
+import { setBucket } from '../../../../support/bucket/bucket-state.ts';
 import { STATE_LAYERS } from '../../../../support/state-layers.ts';
 import { testMember } from '../../../../support/test-member.ts';
 
@@ -325,4 +327,21 @@ it('explains what an assigned job waits for, as its member reports it', async ()
     inquiry: { attemptWait: async (_runner, { job }) => (job === jobId(1) ? reason : null) },
   });
   expect(await jobs.explain(jobId(1), 'stale')).toMatchObject({ state: 'assigned', waitsFor: reason });
+});
+
+it('asks what a running job waits for only if the cluster has a bucket', async () => {
+  const replica = TestReplica.withRunner();
+  replica.local(submit(1));
+  replica.system(assign(1, 1));
+  replica.system(started(1, 1));
+  const reason = 'room for its outputs: the bucket has failed';
+  const jobs = new JobService(testMember({ replica: { state: replica.state } }), {
+    jobs: { get: async () => replica.job(1) } as unknown as JobStore,
+    watch: new JobWatch(),
+    inquiry: { attemptWait: async () => reason },
+  });
+  expect(await jobs.explain(jobId(1), 'stale')).not.toHaveProperty('waitsFor');
+  for (let level = 2; level <= LATEST_LEVEL; level += 1) replica.system({ kind: 'raiseLevel', level });
+  replica.local(setBucket());
+  expect(await jobs.explain(jobId(1), 'stale')).toMatchObject({ state: 'running', waitsFor: reason });
 });
