@@ -81,6 +81,7 @@ export class BucketImport {
         randomDigits: () => randomBytes(RANDOM_BYTES).toString('hex'),
         // The target has the signal of the caller.
         signal: new AbortController().signal,
+        clock: () => performance.now(),
         now: Date.now,
       },
       limits,

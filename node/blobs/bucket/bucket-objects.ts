@@ -1,6 +1,7 @@
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
+import { withServiceError } from '../../platform/object-storage/await-bucket.ts';
 import type { ByteRange, Target } from '../../platform/object-storage/target.ts';
 import type { BucketFailure } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
@@ -24,11 +25,18 @@ export interface BucketObjectsDependencies {
   readonly randomDigits: () => string;
   /** Ends all requests. */
   readonly signal: AbortSignal;
+  /** Called when a read fails, unless the one before it has failed too. */
+  readonly onReadFailure?: (failure: BucketFailure) => void;
+  /** A monotonic clock in milliseconds. */
+  readonly clock: () => number;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
 }
 
-type Limits = Pick<BlobLimits, 'bucketAnswerMs' | 'bucketAddressMs' | 'bucketSignMs' | 'bucketRangeTestMs'>;
+type Limits = Pick<
+  BlobLimits,
+  'bucketAnswerMs' | 'bucketPaceBytes' | 'bucketAddressMs' | 'bucketSignMs' | 'bucketRangeTestMs' | 'bucketRangePauseMs'
+>;
 
 const ROUND_DIGITS = 12;
 const ID = /^[0-9a-f]{32}$/;
@@ -45,6 +53,7 @@ export class BucketObjects {
   #bytesRead = 0;
   #isPrefixLost = false;
   #readFailure: BucketFailure | null = null;
+  #noRangeTestUntil = Number.NEGATIVE_INFINITY;
 
   constructor(dependencies: BucketObjectsDependencies, limits: Limits) {
     this.#dependencies = dependencies;
@@ -81,8 +90,9 @@ export class BucketObjects {
 
   /** Null if there is no such object. The bytes are not verified, and the caller must iterate over them. */
   async get(folder: ObjectFolder, id: string, range?: ByteRange): Promise<AsyncIterable<Uint8Array> | null> {
-    const stream = await this.#read((target) => target.get(this.#folderOf(folder) + id, range));
-    return stream === null ? null : this.#countingReads(stream);
+    const request = new AbortController();
+    const stream = await this.#read((target) => target.get(this.#folderOf(folder) + id, range), request);
+    return stream === null ? null : this.#atPace(stream, request);
   }
 
   /** A URL at which the object can be read for a short time. Null if none can be signed at once. */
@@ -95,13 +105,23 @@ export class BucketObjects {
     return address === TIMED_OUT ? null : (address ?? null);
   }
 
-  /** As `Target.enforcesRanges`. False also if the service does not answer in time. */
+  /** As `Target.enforcesRanges`. False also if the service does not answer in time, and for a while after a failure. */
   async enforcesRanges(folder: ObjectFolder, id: string): Promise<boolean> {
+    const { clock } = this.#dependencies;
+    const { bucketRangeTestMs, bucketRangePauseMs } = this.#limits;
+    if (clock() < this.#noRangeTestUntil) return false;
     const request = new AbortController();
+    const giveUp = (): void => {
+      request.abort();
+      this.#noRangeTestUntil = clock() + bucketRangePauseMs;
+    };
     const key = this.#folderOf(folder) + id;
     const testing = this.#call(async (target) => target.until(request.signal).enforcesRanges?.(key));
-    const result = await withTimeout(testing, this.#limits.bucketRangeTestMs);
-    if (result === TIMED_OUT) request.abort();
+    const result = await withTimeout(testing, bucketRangeTestMs).catch((error: unknown) => {
+      giveUp();
+      throw error;
+    });
+    if (result === TIMED_OUT) giveUp();
     return result === true;
   }
 
@@ -155,9 +175,8 @@ export class BucketObjects {
   }
 
   /** Somebody waits for a read, so its answer must begin soon. */
-  async #read<Result>(read: (target: Target) => Promise<Result>): Promise<Result> {
+  async #read<Result>(read: (target: Target) => Promise<Result>, request = new AbortController()): Promise<Result> {
     const { bucketAnswerMs } = this.#limits;
-    const request = new AbortController();
     this.requests.get += 1;
     try {
       const reading = this.#call((target) => read(target.until(request.signal)));
@@ -173,7 +192,10 @@ export class BucketObjects {
   }
 
   #failRead(error: unknown): unknown {
-    this.#readFailure = continuedFailure(this.#readFailure, error, this.#dependencies.now());
+    const { onReadFailure, signal, now } = this.#dependencies;
+    const earlier = this.#readFailure;
+    this.#readFailure = continuedFailure(earlier, error, now());
+    if (earlier === null && !signal.aborted) onReadFailure?.(this.#readFailure);
     return asBucketFault(error);
   }
 
@@ -186,14 +208,32 @@ export class BucketObjects {
     }
   }
 
-  async *#countingReads(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  /**
+   * The target resumes a broken answer for as long as any byte arrives, so only this limit ends a read from a service that
+   * throttles. The time that the reader takes does not count.
+   */
+  async *#atPace(stream: AsyncIterable<Uint8Array>, request: AbortController): AsyncGenerator<Uint8Array, void> {
+    const { clock } = this.#dependencies;
+    const { bucketAnswerMs, bucketPaceBytes } = this.#limits;
+    const giveUp = (): void => request.abort(new Fault('bucketUnavailable', 'the bucket sends too slowly'));
+    let part = { bytes: 0, waitedMs: 0 };
+    let askedAt = clock();
+    let timer = setTimeout(giveUp, bucketAnswerMs);
     try {
       for await (const chunk of stream) {
+        clearTimeout(timer);
         this.#bytesRead += chunk.length;
+        part.bytes += chunk.length;
+        part.waitedMs += clock() - askedAt;
+        if (part.bytes >= bucketPaceBytes) part = { bytes: 0, waitedMs: 0 };
         yield chunk;
+        askedAt = clock();
+        timer = setTimeout(giveUp, Math.max(0, bucketAnswerMs - part.waitedMs));
       }
     } catch (error) {
       throw this.#failRead(error);
+    } finally {
+      clearTimeout(timer);
     }
   }
 
@@ -207,12 +247,15 @@ export class BucketObjects {
 
 /** A failure keeps the time of the first error that was not followed by a success. */
 export function continuedFailure(earlier: BucketFailure | null, error: unknown, now: number): BucketFailure {
-  return { since: earlier?.since ?? now, message: errorMessage(error) };
+  return { since: earlier?.since ?? now, message: errorMessage(withServiceError(error)) };
 }
 
-/** A refusal of the service, such as that of expired credentials, is not the fault of the client who waits for a blob. */
+/**
+ * A refusal of the service, such as that of expired credentials, is not the fault of the client who waits for a blob.
+ * The message reaches teams, so only the cause names the bucket and its endpoint.
+ */
 function asBucketFault(error: unknown): unknown {
   const isOfService =
     error instanceof Fault ? ['peerUnreachable', 'timedOut'].includes(error.code) : error instanceof Rejection;
-  return isOfService ? new Fault('bucketUnavailable', `the bucket has failed: ${errorMessage(error)}`) : error;
+  return isOfService ? new Fault('bucketUnavailable', 'the bucket has failed', { cause: error }) : error;
 }

@@ -79,13 +79,19 @@ export class Bucket {
   #running: Promise<void> = Promise.resolve();
 
   constructor(dependencies: BucketDependencies, settings: BucketSettings, limits: BlobLimits) {
-    const { self, local, peers, holders, table } = dependencies;
+    const { self, local, peers, holders, table, logger } = dependencies;
     const { signal } = this.#stopping;
     this.#dependencies = dependencies;
     this.#settings = settings;
     this.#limits = limits;
     const objects = new BucketObjects(
-      { ...dependencies, signal, target: () => this.#connect(), owner: () => this.#settings },
+      {
+        ...dependencies,
+        signal,
+        target: () => this.#connect(),
+        owner: () => this.#settings,
+        onReadFailure: ({ message }) => logger.warn({ reason: message }, 'a read from the bucket has failed'),
+      },
       limits,
     );
     const log = logUntil(dependencies.log, signal);

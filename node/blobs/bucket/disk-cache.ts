@@ -82,7 +82,8 @@ export class DiskCache {
     const enough = isOnDisk ? least : 1;
     if (freed < enough && mayWait) freed += await this.#waitForUploads({ bytes: bytes - freed, least: enough - freed });
     if (freed > 0 || isOnDisk || local.index.bytes === 0) return freed;
-    const why = uploadFailure()?.message ?? 'the uploads are slower than the writes';
+    // The message reaches teams, and that of the failure may name the bucket and its endpoint.
+    const why = uploadFailure() === null ? 'the uploads are slower than the writes' : 'the uploads have failed';
     const full = 'the space for blobs of a member (--blob-space) is full of content that has not reached the bucket';
     throw new Fault('bucketUnavailable', `${full}: ${why}`);
   }

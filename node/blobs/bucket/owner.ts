@@ -1,6 +1,6 @@
 // One object at the top of a prefix names the cluster that may write and delete there.
 import { z } from 'zod';
-import { Rejection } from '../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { readObject, type Target } from '../../platform/object-storage/target.ts';
 
 const OWNER_KEY = 'quorate-storage.json';
@@ -28,12 +28,16 @@ export async function claimPrefix(target: Target, { origin, clusterId }: Owner):
 
 /** Null if the prefix has no owner. @throws Rejection `conflict` if the object names none; the errors of the target */
 export async function readOwner(target: Target): Promise<Owner | null> {
-  const bytes = await readObject(target, OWNER_KEY, OWNER_BYTES_MAX);
+  const damaged = (): Rejection =>
+    new Rejection('conflict', `${OWNER_KEY} in ${target.name} is damaged, or was not written by Quorate`);
+  const bytes = await readObject(target, OWNER_KEY, OWNER_BYTES_MAX).catch((error: unknown) => {
+    throw error instanceof Fault && error.code === 'corrupt' ? damaged() : error;
+  });
   if (bytes === null) return null;
   try {
     return ownerSchema.parse(JSON.parse(bytes.toString()));
   } catch {
     // The error of the parser would only quote the object.
-    throw new Rejection('conflict', `${OWNER_KEY} in ${target.name} is damaged, or was not written by Quorate`);
+    throw damaged();
   }
 }

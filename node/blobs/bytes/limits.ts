@@ -212,6 +212,8 @@ export const BLOB_LIMITS = {
   bucketRoomMs: 8000,
   /** A read waits this long for the bucket to begin its answer, or for the catalog to be loaded. */
   bucketAnswerMs: 20_000,
+  /** The rest of an answer may take `bucketAnswerMs` for each part of this size, including all retries. */
+  bucketPaceBytes: 256 * KIB,
   bucketAddressMs: LIMITS.bucketAddressMs,
   /** A worker gets the bytes of a blob instead of its address if the member's credentials take longer than this. */
   bucketSignMs: 1000,
@@ -220,6 +222,8 @@ export const BLOB_LIMITS = {
   bucketRunBytes: 64 * KIB,
   /** Packs get no addresses if the service takes longer than this to show that it enforces their ranges. */
   bucketRangeTestMs: 5000,
+  /** After that test has failed or timed out, it is not repeated for this long. */
+  bucketRangePauseMs: 60_000,
   /** The catalog learns of a use only if the last one that it knows is this much earlier. */
   bucketUseEveryMs: 6 * 60 * 60_000,
   /** The uses and findings of reads that wait for the next segment. */

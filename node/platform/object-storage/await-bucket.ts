@@ -1,6 +1,6 @@
 import { retry } from '../../../src/async/retry.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
-import { Fault } from '../../../src/base/errors.ts';
+import { errorMessage, Fault } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 
 const PAUSES = { minMs: 500, maxMs: 10_000 };
@@ -14,6 +14,12 @@ export interface BucketWait {
 /** Whether content cannot be read, or finds no room, until the bucket works again. Such content is not lost. */
 export function isBucketFault(error: unknown): error is Fault & { readonly code: 'bucketUnavailable' } {
   return error instanceof Fault && error.code === 'bucketUnavailable';
+}
+
+/** For operators: puts the error of the service, which `bucketUnavailable` has as its cause, into the message. */
+export function withServiceError(error: unknown): unknown {
+  if (!isBucketFault(error) || error.cause === undefined) return error;
+  return new Fault(error.code, `${error.message}: ${errorMessage(error.cause)}`);
 }
 
 /**

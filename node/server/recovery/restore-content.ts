@@ -10,6 +10,7 @@ import { BucketImport } from '../../blobs/bucket/bucket-import.ts';
 import { BLOB_LIMITS, BlobBatch, concat } from '../../blobs/bytes/index.ts';
 import type { HeldBlob } from '../../blobs/index.ts';
 import { openLocalStore } from '../../blobs/local/open-local-store.ts';
+import { withServiceError } from '../../platform/object-storage/await-bucket.ts';
 import type { Target } from '../../platform/object-storage/target.ts';
 import { SecretSealer } from '../secrets/sealer.ts';
 import type { StateStore } from '../storage/ports.ts';
@@ -73,8 +74,11 @@ export async function restoreToBucket(
 ): Promise<RestoredContent> {
   const { clusterId, clusterKey, keepUntil } = cluster;
   const bucketImport = await BucketImport.begin(target, { clusterId, keepUntil, round: Date.now() });
-  const content = await writeContent((digest, bytes) => bucketImport.put(digest, bytes));
-  const imported = await bucketImport.finish();
+  const explain = (error: unknown): never => {
+    throw withServiceError(error);
+  };
+  const content = await writeContent((digest, bytes) => bucketImport.put(digest, bytes).catch(explain));
+  const imported = await bucketImport.finish().catch(explain);
   const sealer = new SecretSealer({ clusterKey });
   const sealed = credentials === undefined ? null : sealer.seal(BUCKET_SECRETS_NAME, JSON.stringify(credentials));
   const position = imported.checkpoint?.position ?? 0;

@@ -119,7 +119,7 @@ describe('a bucket that fails', () => {
   it('makes reads unavailable, but nothing missing', async () => {
     const { a, bucket } = await onlyInBucket();
     bucket.isDown = true;
-    const unavailable = { code: 'bucketUnavailable' };
+    const unavailable = { code: 'bucketUnavailable', message: expect.not.stringContaining('s3://') };
     await expect(a.open(TINY.name)).rejects.toMatchObject(unavailable);
     await expect(a.open(LARGE.name)).rejects.toMatchObject(unavailable);
     await expect(a.readMany([TINY.name])).rejects.toMatchObject(unavailable);

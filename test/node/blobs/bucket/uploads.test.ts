@@ -57,9 +57,10 @@ describe('uploads to the bucket', () => {
     const another = blobOf(9, 200 * KIB);
     bucket.isDown = true;
     for (const blob of blobs) await put(a, blob);
-    await expect(put(a, another)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+    const unavailable = { code: 'bucketUnavailable', message: expect.not.stringContaining('s3://') };
+    await expect(put(a, another)).rejects.toMatchObject(unavailable);
     await expectReadable(a, blobs);
-    expect((await statusOf(a)).failure).not.toBeNull();
+    expect((await statusOf(a)).failure?.message).toContain('s3://memory/prefix');
 
     bucket.isDown = false;
     await cluster.uploaded();
