@@ -23,7 +23,7 @@ from ._client import Client
 from ._errors import ApiError, QuorateError
 from ._future import Call, WarmJob
 from ._jobs import BATCH_JOBS, FINAL_STATES
-from ._lease import renew_until
+from ._lease import RENEWALS_PER_LEASE, renew_until
 from ._packing import Packer, load_result, read_result
 from ._reuse import Reuse
 from ._transport import NETWORK_ERRORS
@@ -68,7 +68,12 @@ class Dispatcher:
         self._to_cancel: deque[Call] = deque()
         self._ended: queue.SimpleQueue[tuple[Call, str, str] | None] = queue.SimpleQueue()
         self._closing = False
+        self._is_shut_down = False
+        """Unlike `_closing`, this is not set by a failure."""
         self._is_terminated = False
+        self._has_expired = False
+        self._lease_checked_at = time.time()
+        """By the wall clock, because the monotonic one stops while the machine is suspended."""
         self._broken: BaseException | None = None
         self._finished = threading.Event()
         works = (self._send, self._follow, self._explain, self._renew, *[self._fetch] * FETCHERS)
@@ -76,6 +81,33 @@ class Dispatcher:
         # All threads start now, because Python refuses new ones while it exits.
         for thread in self._threads:
             thread.start()
+
+    @property
+    def group(self) -> str:
+        return self._group["id"]
+
+    @property
+    def is_finished(self) -> bool:
+        return self._finished.is_set()
+
+    @property
+    def needs_successor(self) -> bool:
+        """Whether further calls are allowed, but the group can no longer accept them."""
+        return self._has_expired and not self._is_shut_down
+
+    def check_lease(self) -> None:
+        """Asks the cluster if the last check is old. After a suspension, a call can come before the next renewal."""
+        if "lease" not in self._group or self._has_expired or self._is_shut_down:
+            return
+        if abs(time.time() - self._lease_checked_at) < self._group["lease"]["durationMs"] / 1000 / RENEWALS_PER_LEASE:
+            return
+        try:
+            self._client.groups.renew(self.group)
+        except QuorateError as error:
+            # An expired group is removed after a while. The threads report all other failures.
+            if isinstance(error, ApiError) and error.code in ("leaseExpired", "unknownGroup"):
+                self._has_expired = True
+        self._lease_checked_at = time.time()
 
     def wait_for_room(self) -> None:
         # A callback may run in the thread that makes room.
@@ -104,18 +136,18 @@ class Dispatcher:
     def close(self) -> None:
         """The threads end when all calls are done."""
         with self._changed:
-            self._closing = True
+            self._closing = self._is_shut_down = True
             self._changed.notify_all()
 
     def cancel(self, calls: Iterable[Call] | None = None) -> None:
         """Cancels in the background those that have not started, by default of all calls."""
         with self._changed:
-            self._to_cancel.extend(self._open if calls is None else calls)
+            self._to_cancel.extend(self._open if calls is None else (call for call in calls if call in self._open))
             self._changed.notify_all()
 
     def terminate(self) -> None:
         with self._changed:
-            self._closing = self._is_terminated = True
+            self._closing = self._is_shut_down = self._is_terminated = True
             self._reuse.pause()
             self._unsent.clear()
             calls = list(self._open)
@@ -231,9 +263,9 @@ class Dispatcher:
             self._ended.put(None)
         end = self._client.groups.cancel if self._is_terminated or self._broken else self._client.groups.close
         try:
-            end(self._group["id"])
+            end(self.group)
         except Exception as error:
-            log.warning("could not end the group %s: %s", self._group["id"], error)
+            log.warning("could not end the group %s: %s", self.group, error)
         finally:
             self._finished.set()
 
@@ -280,10 +312,12 @@ class Dispatcher:
                 refused.append((call, spec))
             else:
                 sent.append(call)
-                specs.append({**spec, "group": self._group["id"]})
+                specs.append({**spec, "group": self.group})
         for call, line in zip(sent, self._client.jobs.submit_all(specs)):
             if "error" in line:
                 refused.append((call, ApiError(line["error"])))
+                if line["error"]["code"] == "leaseExpired":
+                    self._has_expired = True
             else:
                 self._on_submitted(call, line["id"])
         with self._changed:
@@ -378,7 +412,7 @@ class Dispatcher:
         return None
 
     def _follow(self) -> None:
-        group = self._group["id"]
+        group = self.group
         with closing(self._client.events(group=group, kinds=["job", "group"], after=self._group["index"])) as events:
             for event in events:
                 state = (event.data or {}).get("state")
@@ -395,7 +429,7 @@ class Dispatcher:
         """Catches up on events that were lost, or that follow the last one of the group."""
         with self._changed:
             unseen = self._reuse.open_ids().union(self._live)
-        for job in self._client.jobs.all(group=self._group["id"]):
+        for job in self._client.jobs.all(group=self.group):
             unseen.discard(job["id"])
             if job["state"] in (*STARTED_STATES, *FINAL_STATES):
                 self._on_state(job["id"], job["state"])
@@ -403,8 +437,13 @@ class Dispatcher:
             self._on_state(id, "purged")
 
     def _renew(self) -> None:
-        if "lease" in self._group:
+        try:
             renew_until(self._client._transport, self._group, self._finished)
+        except ApiError as error:
+            if error.code != "leaseExpired":
+                raise
+            # The events still conclude every call, so jobs that ended before the expiry keep their results.
+            self._has_expired = True
 
     def _explain(self) -> None:
         reported: set[str] = set()

@@ -12,16 +12,17 @@ import sys
 import time
 import weakref
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any, TypeVar
 
 from ._client import Client
 from ._dispatcher import Dispatcher
 from ._future import Call
-from ._lease import DEFAULT_LEASE, create_with_lease
+from ._lease import Default, create_with_lease
 from ._packing import Packer, pickle_call
 from ._reuse import Reuse, allows_reuse
+from ._succession import Succession
 from .types import GroupSpec, JobSpec
 
 T = TypeVar("T")
@@ -38,7 +39,7 @@ if hasattr(os, "register_at_fork"):
 
 
 class Executor(concurrent.futures.Executor):
-    """Runs calls in the jobs of one group.
+    """Runs calls in the jobs of one group, and of a new one if the lease of that has expired.
 
     `max_workers` limits how many run at a time. `spec` has further fields of the jobs, such as `resources`, `image` or
     `timeout`. `python` is the interpreter on the runners, which must have the same minor version as this one.
@@ -51,7 +52,7 @@ class Executor(concurrent.futures.Executor):
         *,
         spec: JobSpec | None = None,
         python: str | None = None,
-        lease: str | None = DEFAULT_LEASE,
+        lease: str | Default | None = Default.LEASE,
         client: Client | None = None,
         reuse: bool = True,
     ) -> None:
@@ -68,16 +69,24 @@ class Executor(concurrent.futures.Executor):
             request["project"] = spec["project"]
         if max_workers is not None:
             request["maxRunning"] = max_workers
-        group = create_with_lease(client.groups.create, request, lease)
-        self.group = group["id"]
-        """The id of the group of its jobs."""
         self._pid = os.getpid()
         self._count_workers: Callable[[], int] = lambda: max_workers or packer.capacity(client) or ASSUMED_CAPACITY
         # Without a lease, the calls are meant to outlive this program, so none may wait here.
-        policy = Reuse(max_workers) if reuse and lease is not None and allows_reuse(spec) else Reuse.never()
-        self._dispatcher = Dispatcher(_patient(client), packer, group, policy)
-        _dispatchers.add(self._dispatcher)
-        weakref.finalize(self, self._dispatcher.close)
+        may_reuse = reuse and lease is not None and allows_reuse(spec)
+
+        def start_dispatcher() -> Dispatcher:
+            group = create_with_lease(client.groups.create, request, lease)
+            dispatcher = Dispatcher(_patient(client), packer, group, Reuse(max_workers) if may_reuse else Reuse.never())
+            _dispatchers.add(dispatcher)
+            return dispatcher
+
+        self._succession = Succession(start_dispatcher)
+        weakref.finalize(self, self._succession.close)
+
+    @property
+    def group(self) -> str:
+        """The id of the group of its latest jobs."""
+        return self._succession.current.group
 
     @property
     def _max_workers(self) -> int:
@@ -92,12 +101,12 @@ class Executor(concurrent.futures.Executor):
         if self._pid != os.getpid():
             raise RuntimeError("an executor does not work in a forked process; create another one there")
         name = _name_of(fn)
-        self._dispatcher.wait_for_room()
+        self._succession.current.wait_for_room()
         try:
             data = pickle_call(fn, args, kwargs)
         except Exception as error:
             raise pickle.PicklingError(f"cannot serialize {name}, its arguments or what it uses: {error}") from error
-        return self._dispatcher.add(name, data)
+        return self._succession.add(name, data)
 
     def map(
         self,
@@ -126,7 +135,7 @@ class Executor(concurrent.futures.Executor):
         ahead: deque[Call] = deque()
 
         def results() -> Iterator[T]:
-            with _cancelling(self._dispatcher, ahead):
+            with _cancelling(self._succession, ahead):
                 while ahead:
                     values = deque(ahead[0].result(None if ends is None else ends - time.monotonic()))
                     ahead.popleft()
@@ -135,20 +144,20 @@ class Executor(concurrent.futures.Executor):
                     while values:
                         yield values.popleft()
 
-        with _cancelling(self._dispatcher, ahead):
+        with _cancelling(self._succession, ahead):
             ahead.extend(itertools.islice(calls, buffersize))
         return results()
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
-        self._dispatcher.close()
+        self._succession.close()
         if cancel_futures:
-            self._dispatcher.cancel()
+            self._succession.cancel()
         if wait:
-            _join([self._dispatcher])
+            _join(self._succession.dispatchers)
 
     def terminate(self) -> None:
         """Shuts down without waiting, and also stops running jobs. Their futures raise CancelledError."""
-        self._dispatcher.terminate()
+        self._succession.terminate()
 
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
         if isinstance(error, KeyboardInterrupt):
@@ -161,12 +170,12 @@ def _name_of(fn: object) -> str:
 
 
 @contextmanager
-def _cancelling(dispatcher: Dispatcher, calls: Iterable[Call]) -> Iterator[None]:
+def _cancelling(succession: Succession, calls: Collection[Call]) -> Iterator[None]:
     """Cancels the calls if the block fails."""
     try:
         yield
     except BaseException:
-        dispatcher.cancel(calls)
+        succession.cancel(calls)
         raise
 
 

@@ -5,25 +5,33 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from enum import Enum
 
 from ._calls import call
 from ._errors import ApiError, QuorateError
 from ._transport import Timeouts, Transport, segment
 from .types import Group, GroupSpec
 
-# It is long, because a program cannot renew it while it is suspended, or while an extension holds the interpreter lock.
-DEFAULT_LEASE = "5m"
 # After a renewal at a node that hangs, there is still time for two more.
 RENEWALS_PER_LEASE = 4
 RETRY_SECONDS = 1.0
 
 
-def create_with_lease(create: Callable[[GroupSpec], Group], spec: GroupSpec, lease: str | None) -> Group:
-    """A cluster that is too old for leases gets a group without one."""
+class Default(Enum):
+    """Stands for an argument that the caller has left out."""
+
+    # A program cannot renew a lease while it is suspended or an extension holds the interpreter lock, so it is long.
+    LEASE = "5m"
+
+
+def create_with_lease(create: Callable[[GroupSpec], Group], spec: GroupSpec, lease: str | Default | None) -> Group:
+    """A cluster that is too old for leases refuses a chosen one, and gets a group without the default one."""
     if lease is None:
         return create(spec)
-    try:
+    if lease is not Default.LEASE:
         return create({**spec, "lease": lease})
+    try:
+        return create({**spec, "lease": lease.value})
     except ApiError as error:
         if error.code not in ("unknownField", "needsUpgrade"):
             raise

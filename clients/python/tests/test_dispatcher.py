@@ -24,7 +24,7 @@ from quorate._task import Result
 class FakeCluster:
     """Stands for the client and the packer. The job of a call has its name as id and as result."""
 
-    def __init__(self, reuse: Reuse | None = None) -> None:
+    def __init__(self, reuse: Reuse | None = None, **group: object) -> None:
         self.jobs = self.groups = self.files = self._transport = self
         self.feed: queue.Queue[Event | Exception] = queue.Queue()
         self.batches: queue.Queue[list[str]] = queue.Queue()
@@ -37,7 +37,8 @@ class FakeCluster:
         self.read_jobs: list[str] = []
         self.explanations: queue.Queue[dict[str, object]] = queue.Queue()
         fake = cast(Any, self)
-        self.dispatcher = Dispatcher(fake, fake, cast(Any, {"id": "group", "index": 1}), reuse or Reuse.never())
+        view = cast(Any, {"id": "group", "index": 1, **group})
+        self.dispatcher = Dispatcher(fake, fake, view, reuse or Reuse.never())
 
     def start(self, name: str) -> Call:
         """Returns while the batch waits for `answers`."""

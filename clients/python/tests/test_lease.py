@@ -43,6 +43,13 @@ def test_a_late_renewal_raises(node: FakeNode) -> None:
 @pytest.mark.parametrize("code", ["unknownField", "needsUpgrade"])
 def test_an_older_cluster_gets_a_group_without_a_lease(node: FakeNode, code: str) -> None:
     node.responses = [problem(code, 400), response({"id": "group"})]
-    _lease.create_with_lease(Client(node.url).groups.create, {"name": "calls"}, "5m")
+    _lease.create_with_lease(Client(node.url).groups.create, {"name": "calls"}, _lease.Default.LEASE)
     sent = [json.loads(request.body) for request in node.received]
     assert sent == [{"name": "calls", "lease": "5m"}, {"name": "calls"}]
+
+
+@pytest.mark.parametrize("code", ["unknownField", "needsUpgrade"])
+def test_an_older_cluster_refuses_a_chosen_lease(node: FakeNode, code: str) -> None:
+    node.responses = [problem(code, 400), response({"id": "group"})]
+    with pytest.raises(ApiError, match=code):
+        _lease.create_with_lease(Client(node.url).groups.create, {"name": "calls"}, "5m")
