@@ -14,7 +14,7 @@ const SHARED: ReadonlySet<string> = new Set([
   'follow',
 ]);
 
-/** These options of some methods change nothing for another method that is given an id. */
+/** These options of some methods change nothing for another method that is given an id, or that concerns the whole cluster. */
 const SELECTING: ReadonlySet<string> = new Set(['project', 'attempt']);
 
 /**

@@ -6,7 +6,7 @@ import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import type { EventsClient } from './events-client.ts';
 import { keepLease } from './group-lease.ts';
 import type { JobsClient, SubmitOptions } from './jobs-client.ts';
-import { mapJobs, type MapOptions } from './map-jobs.ts';
+import { mapJobs, type MapOptions, ownMapOptions } from './map-jobs.ts';
 import type { MappedJob } from './mapping.ts';
 import { StartedWork } from './started-work.ts';
 
@@ -95,10 +95,11 @@ export class GroupsClient {
     toSpec: (item: Item, index: number) => JobSpec | Promise<JobSpec>,
     options: MapOptions = {},
   ): AsyncGenerator<MappedJob<Item>, void> {
+    const own = ownMapOptions(options);
     const dependencies = { ...this.#others, groups: this, retryForMs: this.#calls.reconnectMs };
     const work = (stop: AbortSignal) => {
       const signal = options.signal === undefined ? stop : AbortSignal.any([options.signal, stop]);
-      return mapJobs(dependencies, items, toSpec, { ...options, signal });
+      return mapJobs(dependencies, items, toSpec, { ...own, signal });
     };
     return new StartedWork(work, { name: 'groups.map', warn: this.#calls.warn }).results;
   }

@@ -5,6 +5,7 @@ import type { BodyOf, CallOptions } from '../http/calls.ts';
 import { ApiError, isClientError } from '../http/client-error.ts';
 import { randomKey } from '../http/portable.ts';
 import { sleepBeforeRetry } from '../http/transport.ts';
+import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import type { EventsClient } from './events-client.ts';
 import {
   endedJobsOf,
@@ -51,6 +52,27 @@ const DEFAULT_AHEAD = 1000;
 
 type Items<Item> = Iterable<Item> | AsyncIterable<Item>;
 type ToSpec<Item> = (item: Item, index: number) => JobSpec | Promise<JobSpec>;
+
+const OPTION_NAMES: Readonly<Record<keyof MapOptions, true>> = {
+  name: true,
+  project: true,
+  labels: true,
+  maxRunning: true,
+  failFast: true,
+  lease: true,
+  ahead: true,
+  order: true,
+  idempotencyKey: true,
+  signal: true,
+};
+
+/** Removes the options that are meant for other methods. @throws TypeError for an unknown one */
+export function ownMapOptions(options: MapOptions): MapOptions {
+  const entries = Object.entries(options);
+  const own = Object.fromEntries(entries.filter(([name]) => Object.hasOwn(OPTION_NAMES, name)));
+  refuseUnknownOptions(options, own);
+  return own;
+}
 
 /** See `GroupsClient.map`. */
 export async function* mapJobs<Item>(

@@ -23,6 +23,7 @@ describe('an option that a method does not know', () => {
     ['project', (options) => client.jobs.list({}, options)],
     ['attempt', (options) => client.jobs.output('a', 'file', {}, options)],
     ['mode', (options) => client.groups.cancel('a', options)],
+    ['maxRuning', (options) => client.groups.map([], () => SPEC, options).next()],
     ['project', (options) => client.secrets.delete({ name: 'A' }, options)],
     ['label', (options) => client.call('GET /v1/jobs', options)],
   ])('is refused: %s', async (name, use) => {
@@ -34,8 +35,21 @@ describe('an option that a method does not know', () => {
     ['is shared with wait', (options) => client.jobs.submit(SPEC, options), { timeoutMs: 5 }],
     ['is shared with submit', (options) => client.jobs.wait('a', options), { idempotencyKey: 'a' }],
     ['adds nothing to an id', (options) => client.jobs.get('a', options), { project: 'a' }],
+    ['names a project for a list of the cluster', (options) => client.runners.list(options), { project: 'a' }],
     ['repeats the query', (options) => client.jobs.list({ project: 'a' }, options), { project: 'a' }],
   ])('is accepted if it %s', async (_reason, use, options) => {
     await expect(call(use, options)).resolves.toBeDefined();
+  });
+
+  it('is not sent as a field of the group of a map', async () => {
+    const bodies: unknown[] = [];
+    const fetch: typeof globalThis.fetch = async (url, init) => {
+      bodies.push(await new Request(url, init).json());
+      return Response.json({ code: 'forbidden', status: 403, detail: 'no' }, { status: 403 });
+    };
+    const options = { name: 'tests', lease: null, timeoutMs: 5, consistency: 'stale' };
+    const results = new QuorateClient({ urls, fetch }).groups.map([], () => SPEC, options);
+    await expect(results.next()).rejects.toMatchObject({ status: 403 });
+    expect(bodies).toEqual([{ name: 'tests' }]);
   });
 });
