@@ -80,6 +80,8 @@ export const LIMITS = {
   archiveBytes: 16 * 1024 * 1024 * 1024,
   /** One extended header in such an archive. */
   archiveHeaderBytes: 1024 * 1024,
+  /** All headers of such an archive together, including the extended ones. */
+  archiveHeadersTotalBytes: 1024 * 1024 * 1024,
   /** Entries of all archives that one node is receiving. An entry with a long path counts several times. */
   archiveEntries: 1_000_000,
   /** Elements of `command`, the program included. */

@@ -33,6 +33,7 @@ const FIELDS = {
   prefix: [345, 500],
 } as const;
 
+const EXTENSION_TYPES = new Set(['x', 'g', 'L', 'K']);
 const SPARSE = 'a sparse file (use GNU tar without --sparse, or BSD tar with --no-read-sparse)';
 const OTHER_TYPES: Readonly<Record<string, string>> = { 3: 'a device', 4: 'a device', 6: 'a named pipe', S: SPARSE };
 const SPARSE_ATTRIBUTES = ['GNU.sparse.major', 'GNU.sparse.size'];
@@ -48,14 +49,18 @@ export async function* readTar(source: AsyncIterable<Uint8Array>): AsyncGenerato
   const reader = new ByteReader(source);
   let attributes: Attributes = new Map();
   let previous: string | null = null;
+  let headerBytes = 0;
   try {
     for (;;) {
       const header = await reader.readExactly(BLOCK_BYTES);
       if (header?.equals(ZEROS) === true) return await expectOnlyZeros(reader);
       if (header === null || !hasValidChecksum(header)) throw unreadable(previous);
       const type = fieldOf(header, 'type').toString('latin1');
-      if (['x', 'g', 'L', 'K'].includes(type)) {
-        addAttributes(attributes, type, await readExtension(reader, numberIn(header, 'size')));
+      const extension = EXTENSION_TYPES.has(type) ? await readExtension(reader, numberIn(header, 'size')) : null;
+      headerBytes += BLOCK_BYTES + (extension?.length ?? 0);
+      expectHeadersWithinLimit(headerBytes);
+      if (extension !== null) {
+        addAttributes(attributes, type, extension);
         continue;
       }
       const entry = toEntry(reader, header, attributes);
@@ -114,6 +119,16 @@ async function readExtension(reader: ByteReader, size: number): Promise<Buffer> 
   const padded = await reader.readExactly(size + paddingAfter(size));
   if (padded === null) throw invalid('the archive ends inside an extended header');
   return padded.subarray(0, size);
+}
+
+/** Headers cost more to read than content, and the limits of trees miss those that add no entry. */
+function expectHeadersWithinLimit(bytes: number): void {
+  const limit = { name: 'archiveHeadersTotalBytes', value: LIMITS.archiveHeadersTotalBytes };
+  if (bytes > limit.value) {
+    throw new Rejection('tooLarge', `the headers of the archive have more than ${limit.value} bytes together`, {
+      limit,
+    });
+  }
 }
 
 /** A global header (`g`) is ignored. `git archive` writes the commit there. */

@@ -63,6 +63,7 @@ const SEPARATE = [
   'idempotencyKeyLength', 'idempotencyTtlMs', 'dependencies', 'childDepth', 'liveChildren', 'groupTtlMs',
   'idleGroupTtlMs', 'retentionMs', 'retentionMaxMs', 'groupRunningMax', 'cronLength', 'catchUpMaxMs',
   'groupLeaseMinMs', 'groupLeaseMaxMs', 'groupLeaseGraceMs', 'archiveBytes', 'archiveHeaderBytes',
+  'archiveHeadersTotalBytes',
   'invocationTtlMs', 'invocationBytes', 'gitlabTokenLength', 'gitlabJobs', 'gitlabJobBytes', 'gitlabVariablesBytes',
   'gitlabArtifactBytes', 'gitlabAttributesBytes',
   'pipelineFileBytes', 'pipelineEventBytes', 'pipelineTagMessageLength', 'pipelineValues', 'pipelineNesting', 'pipelineIncludes',

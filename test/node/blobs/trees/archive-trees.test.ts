@@ -36,7 +36,7 @@ async function listed(archive: Buffer, blobs = new FakeBlobs()): Promise<Record<
 }
 
 function lowerLimit(
-  name: 'archiveBytes' | 'archiveEntries' | 'archiveHeaderBytes' | 'treeEntries',
+  name: 'archiveBytes' | 'archiveEntries' | 'archiveHeaderBytes' | 'archiveHeadersTotalBytes' | 'treeEntries',
   value: number,
 ): void {
   const before = LIMITS[name];
@@ -141,6 +141,18 @@ describe('an archive', () => {
   ] as const)('is refused above the limit %s', async (name, value) => {
     const archive = gzipSync(await archiveOf({ name: `a/b/${'c'.repeat(200)}` }));
     lowerLimit(name, value);
+    await expect(listed(archive)).rejects.toMatchObject({ code: 'tooLarge', details: { limit: { name } } });
+  });
+
+  it.each<Entry>([
+    { name: 'header', type: 'pax-header', text: '5 a=\n' },
+    { name: './', type: 'directory' },
+  ])('is refused with too many headers of the type $type, which add nothing to its tree', async (header) => {
+    const name = 'archiveHeadersTotalBytes';
+    const file = { name: 'file', text: 'x'.repeat(5000) };
+    lowerLimit(name, 2000);
+    expect(await listed(await archiveOf(header, header, file))).toHaveProperty('file');
+    const archive = await archiveOf(header, header, header, file);
     await expect(listed(archive)).rejects.toMatchObject({ code: 'tooLarge', details: { limit: { name } } });
   });
 
