@@ -112,9 +112,13 @@ function check(kind: (typeof PLAIN_OBSTACLES)[number], excludes: Check['excludes
   return { excludes, obstacleOf: ({ length }) => ({ kind, runners: length }) };
 }
 
+/** A constraint that selects among the devices of a runner is left to `deviceChecks`, whose obstacle names them. */
 function constraintChecks(plan: JobPlan): readonly Check[] {
   return plan.constraints.map((one) =>
-    constraintCheck(formatConstraint(one), ({ record }) => !meetsConstraint(record, plan, one)),
+    constraintCheck(formatConstraint(one), ({ record }) => {
+      if (meetsConstraint(record, plan, one)) return false;
+      return !requestedKinds(record, plan).some((kind) => constraintsOnDevices(record, plan, kind).includes(one));
+    }),
   );
 }
 

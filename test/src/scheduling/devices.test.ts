@@ -134,7 +134,7 @@ describe('constraints on the labels of devices', () => {
       },
     ]);
     place(replica, 1, ...specs.map((spec) => ({ ...spec, infeasible: 'wait' as const })));
-    expect(why(replica, 1)).toContain('no runner matches "os-version == 21"');
+    expect(why(replica, 1)).toContain('it requests 1 android with os-version == 21, and no runner has any');
     expect(why(replica, 2)).toContain('it requests 2 android with os-version == 30, and no runner has more than 1');
     expect(why(replica, 3)).toContain('1 android with os-version == 30 and serial == a, and no runner has any');
   });
