@@ -69,7 +69,7 @@ function selectionOf(tests: readonly Test[], listed: readonly Test[], options: T
   const packages = Map.groupBy(listed, ({ suite }) => LABEL.exec(suite)?.[0]);
   const startOf = ({ id, suite, name, group }: Test): string => {
     const label = LABEL.exec(suite)?.[0];
-    // With a filter, a package that has run whole may list its files.
+    // `--split file` may divide a package that has run whole. Its tests then share only the label with its former id.
     if (label !== undefined && !isFiltered && packages.get(label)?.length === 1) return label.trimEnd();
     return byGroup && name !== null && id.startsWith(group) ? group : id.replace(PARAMETERS, '');
   };
