@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { CUT_OFF_ACKNOWLEDGES, LEAVER_ACKNOWLEDGES } from './content/content-mistakes.ts';
+import { BUCKET_MISTAKES, CUT_OFF_ACKNOWLEDGES, LEAVER_ACKNOWLEDGES } from './content/content-mistakes.ts';
 import { findMistake } from './find-mistakes.ts';
 import { MISTAKES } from './mistakes.ts';
 
@@ -27,6 +27,10 @@ describe('the simulation of content', { timeout: (MINUTES + 1) * 60_000 }, () =>
     { ...LEAVER_ACKNOWLEDGES, loss: /has \d of \d after (the removal|put)/ },
   ])('finds this mistake: $name', async ({ loss, ...mistake }) => {
     expect((await findMistake(mistake, MINUTES, ['--content'])).invariant).toMatch(loss);
+  });
+
+  it.each(BUCKET_MISTAKES)('finds this mistake: $name', async ({ breaks, ...mistake }) => {
+    expect((await findMistake(mistake, MINUTES, ['--content'])).invariant).toContain(breaks);
   });
 
   it.each([

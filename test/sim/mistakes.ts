@@ -6,6 +6,15 @@ export interface Mistake {
   readonly mutations: readonly Mutation[];
 }
 
+/** A mistake whose test also checks which invariant it breaks. */
+export interface ExplainedMistake extends Mistake {
+  readonly breaks: string;
+}
+
+export function breaking(invariant: string, ...mistakes: readonly Mistake[]): readonly ExplainedMistake[] {
+  return mistakes.map((one) => ({ ...one, breaks: invariant }));
+}
+
 export function mistake(name: string, file: string, find: string, replace: string): Mistake {
   return { name, mutations: [{ file, find, replace }] };
 }

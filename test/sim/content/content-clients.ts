@@ -55,8 +55,7 @@ export class ContentClients {
     await (acknowledged.length === 0 ? this.put(at) : chance.pick(requests)());
   }
 
-  async put(at: ContentMember, content = this.#create()): Promise<void> {
-    const keepUntil = this.#keepUntil();
+  async put(at: ContentMember, content = this.#create(), keepUntil = this.#keepUntil()): Promise<void> {
     await this.#write(at, 'put', [content], keepUntil, async (store) => {
       await store.put(content.name, singleChunk(content.bytes), { size: content.name.size, keepUntil });
       return [];
@@ -92,12 +91,21 @@ export class ContentClients {
     const { world, machines, ledger } = this.#cluster;
     const reference = ledger.acknowledged.find(({ name }) => name.hash === hash);
     if (world.phase !== 'storm' || reference === undefined || machines.some(({ disk }) => disk.blobs.has(hash))) return;
-    if (world.chance.happens(0.5)) await this.read(world.chance.pick(machines.filter(({ isUp }) => isUp)), reference);
+    const readers = machines.filter(({ isUp }) => isUp && world.chance.happens(0.5));
+    await Promise.all(readers.map((reader) => this.read(reader, reference)));
+  }
+
+  /** Jobs at all members store the same output and end. Only one of them asks for a retention. */
+  async storeSharedOutput(): Promise<void> {
+    const { world, members, ledger } = this.#cluster;
+    const content = this.#create();
+    await Promise.all(members.map((member) => this.put(member, content, null)));
+    if (world.phase === 'storm') await this.put(world.chance.pick(members), content, this.#endOfRetention());
+    ledger.release(content.name);
   }
 
   /** Clients of a registry upload only what it calls absent. */
-  async statAbsent(at: ContentMember): Promise<void> {
-    const content = this.#create();
+  async statAbsent(at: ContentMember, content = this.#create()): Promise<void> {
     await this.#call(at, 'stat of absent content', [content], (store) => store.stat(content.name));
   }
 
@@ -167,8 +175,7 @@ export class ContentClients {
     const { chance, profile } = this.#cluster.world;
     const isLarge = profile.bucket !== null && chance.happens(LARGE_PART);
     const size = isLarge ? BLOCK_BYTES + 1 : profile.limits.shortBytes + chance.pick([0, 0, 1]);
-    const bytes = new TextEncoder().encode(`${this.#contents.length} ${chance.below(2 ** 30)}`.padEnd(size));
-    const content: Content = { name: { function: 'sha256', hash: hash('sha256', bytes), size }, bytes };
+    const content = contentOf(`${this.#contents.length} ${chance.below(2 ** 30)}`.padEnd(size));
     this.#contents.push(content);
     return content;
   }
@@ -179,7 +186,16 @@ export class ContentClients {
   }
 
   #keepUntil(): number | null {
-    const { chance, loop, profile } = this.#cluster.world;
-    return chance.pick([null, profile.bucket === null ? KEPT_UNTIL : EPOCH + Math.floor(loop.now) + KEPT_MS]);
+    return this.#cluster.world.chance.pick([null, this.#endOfRetention()]);
   }
+
+  #endOfRetention(): number {
+    const { loop, profile } = this.#cluster.world;
+    return profile.bucket === null ? KEPT_UNTIL : EPOCH + Math.floor(loop.now) + KEPT_MS;
+  }
+}
+
+export function contentOf(text: string): Content {
+  const bytes = new TextEncoder().encode(text);
+  return { name: { function: 'sha256', hash: hash('sha256', bytes), size: bytes.length }, bytes };
 }

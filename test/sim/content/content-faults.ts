@@ -67,8 +67,7 @@ export class ContentFaults {
     }
   }
 
-  /** Only during a storm. */
-  stall(member: ContentMember): void {
+  #stall(member: ContentMember): void {
     const cluster = this.#cluster;
     cluster.stalled.add(member);
     this.#afterOutage(() => {
@@ -82,7 +81,7 @@ export class ContentFaults {
     if (bucket === null) return [];
     const mishaps = world.chance.shuffled(MISHAPS).slice(0, world.chance.whole(2, MISHAPS.length));
     return [
-      ['stalled log', (member) => this.stall(member)],
+      ['stalled log', (member) => this.#stall(member)],
       ...mishaps.map((mishap): NamedFault => [
         `bucket: ${mishap}`,
         (one) => this.#disturb(bucket.service, mishap, one),

@@ -1,4 +1,4 @@
-import { type Mistake, mistake } from '../mistakes.ts';
+import { breaking, type ExplainedMistake, type Mistake, mistake } from '../mistakes.ts';
 
 const DURABILITY = 'node/blobs/cluster/durability.ts';
 const REMOTE_BLOBS = 'node/blobs/cluster/remote-blobs.ts';
@@ -23,52 +23,67 @@ export const LEAVER_ACKNOWLEDGES = mistake(
 );
 
 /** Only the seeds with a bucket can show these. */
-const BUCKET_MISTAKES: readonly Mistake[] = [
-  mistake(
-    'bucket: a blob leaves the disks before all catalogs can have it',
-    DISK_CACHE,
-    ' || entry.position > journal.settledPosition',
-    '',
+export const BUCKET_MISTAKES: readonly ExplainedMistake[] = [
+  ...breaking(
+    'acknowledged content is never absent',
+    mistake(
+      'bucket: a blob leaves the disks before all catalogs can have it',
+      DISK_CACHE,
+      ' || entry.position > journal.settledPosition',
+      '',
+    ),
+    mistake('bucket: a member that does not know it yet reports absence', REMOTE_BLOBS, 'answer?.hasBucket', 'false'),
   ),
-  mistake(
-    'bucket: a blob that it does not cover is evicted',
-    DISK_CACHE,
-    '!isCovered(blob, entry, now(), this.#limits) || ',
-    '',
+  ...breaking(
+    'acknowledged content keeps its copies',
+    mistake(
+      'bucket: a blob that it does not cover is evicted',
+      DISK_CACHE,
+      '!isCovered(blob, entry, now(), this.#limits) || ',
+      '',
+    ),
+    mistake(
+      'bucket: a condemned blob has no grace',
+      RETENTION,
+      'condemnedAt + bucketGraceMs <= time',
+      'condemnedAt <= time',
+    ),
+    mistake(
+      'bucket: a condemned blob that a job needs is not saved',
+      RETENTION,
+      'needed.has(name, size) || condemnedAt >',
+      'condemnedAt >',
+    ),
+    mistake(
+      'bucket: a surplus copy is removed with its retention',
+      REPAIR,
+      'const kept = bucket() === null ?',
+      'const kept = true ?',
+    ),
   ),
-  mistake(
-    'bucket: a condemned blob has no grace',
-    RETENTION,
-    'condemnedAt + bucketGraceMs <= time',
-    'condemnedAt <= time',
+  ...breaking(
+    'the objects of the catalog exist',
+    mistake(
+      'bucket: an object of an open round is deleted',
+      HOUSEKEEPING,
+      DELETION,
+      'if (used === undefined) return true;',
+    ),
   ),
-  mistake(
-    'bucket: a condemned blob that a job needs is not saved',
-    RETENTION,
-    'needed.has(name, size) || condemnedAt >',
-    'condemnedAt >',
+  ...breaking(
+    'the bucket levels off',
+    mistake('bucket: unused objects are not deleted', HOUSEKEEPING, DELETION, 'if (used === undefined) return false;'),
+    mistake('bucket: sparse packs are not rewritten', HOUSEKEEPING, 'if (sparse.size > 0)', 'if (false)'),
+    mistake('bucket: the journal is not shortened', HOUSEKEEPING, 'if (!isLong) return;', 'return;'),
   ),
-  mistake(
-    'bucket: an object of an open round is deleted',
-    HOUSEKEEPING,
-    DELETION,
-    'if (used === undefined) return true;',
-  ),
-  mistake('bucket: unused objects are not deleted', HOUSEKEEPING, DELETION, 'if (used === undefined) return false;'),
-  mistake('bucket: sparse packs are not rewritten', HOUSEKEEPING, 'if (sparse.size > 0)', 'if (false)'),
-  mistake('bucket: the journal is not shortened', HOUSEKEEPING, 'if (!isLong) return;', 'return;'),
-  mistake(
-    'bucket: the blobs of a pack are not verified',
-    'node/blobs/bucket/bucket-reader.ts',
-    'await areIntact(blobs)',
-    'blobs.map(() => true)',
-  ),
-  mistake('bucket: a member that does not know it yet reports absence', REMOTE_BLOBS, 'answer?.hasBucket', 'false'),
-  mistake(
-    'bucket: a surplus copy is removed with its retention',
-    REPAIR,
-    'const kept = bucket() === null ?',
-    'const kept = true ?',
+  ...breaking(
+    'no wrong bytes are served',
+    mistake(
+      'bucket: the blobs of a pack are not verified',
+      'node/blobs/bucket/bucket-reader.ts',
+      'await areIntact(blobs)',
+      'blobs.map(() => true)',
+    ),
   ),
 ];
 

@@ -8,7 +8,7 @@ import { useVirtualTimers } from '../support/virtual-timers.ts';
 import { ContentClients } from './content-clients.ts';
 import { ContentCluster } from './content-cluster.ts';
 import { ContentFaults } from './content-faults.ts';
-import { expectCollected, expectUploaded, giveBucket, pressDisks } from './play-bucket.ts';
+import { expectCollected, expectUploaded, giveBucket, pressDisks, stageScenes } from './play-bucket.ts';
 import { profileOf, type World } from './world.ts';
 
 const STORMS = 2;
@@ -48,7 +48,7 @@ async function play(cluster: ContentCluster, clients: ContentClients): Promise<v
   faults.heal();
   if (bucket !== null) {
     const { givenAfterMs } = bucket.profile;
-    if (givenAfterMs !== null) cluster.watch(giveBucket(cluster, faults, givenAfterMs));
+    if (givenAfterMs !== null) cluster.watch(giveBucket(cluster, clients, givenAfterMs));
     cluster.onRemoved = (name) => cluster.watch(clients.readIfOnlyInBucket(name));
   }
   for (let storm = 0; storm < STORMS; storm += 1) {
@@ -58,7 +58,10 @@ async function play(cluster: ContentCluster, clients: ContentClients): Promise<v
       () => cluster.watch(clients.request()),
       () => faults.causeOne(),
     );
-    if (bucket !== null) cluster.watch(pressDisks(cluster, bucket));
+    if (bucket !== null) {
+      cluster.watch(pressDisks(cluster, bucket));
+      stageScenes(cluster, clients, STORM_MS);
+    }
     await loop.sleep(STORM_MS);
     world.phase = 'calm';
     faults.heal();

@@ -23,6 +23,8 @@ export class BucketRules {
   readonly #givenWay = new Set<string>();
   /** Since when nothing has referred to each object, by key. */
   #garbageSince = new Map<string, number>();
+  /** When the blobs that are not condemned last fitted into the space. */
+  #fittedAt = Date.now();
 
   constructor(bucket: YearBucket, state: ClusterState, tally: Tally) {
     this.#bucket = bucket;
@@ -34,8 +36,12 @@ export class BucketRules {
     const condemned = changes.flatMap(({ before, after }) =>
       before?.condemnedAt === null && after !== null && after.condemnedAt !== null ? [after] : [],
     );
-    const bytesBefore = this.#bucket.catalog.head.bytes + sum(condemned.map(({ size }) => size));
-    for (const { before } of changes) if (before !== null) this.#givenWay.delete(before.name.hash);
+    const { bytes } = this.#bucket.catalog.head;
+    if (bytes <= BUCKET_BYTES) this.#fittedAt = Date.now();
+    const bytesBefore = bytes + sum(condemned.map(({ size }) => size));
+    // A blob stays condemned when it moves to another pack.
+    for (const { before, after } of changes)
+      if (before !== null && before.condemnedAt !== after?.condemnedAt) this.#givenWay.delete(before.name.hash);
     if (bytesBefore > BUCKET_BYTES) for (const { name } of condemned) this.#givenWay.add(name.hash);
   }
 
@@ -57,6 +63,8 @@ export class BucketRules {
     this.#garbageSince = new Map(garbage.map((key) => [key, this.#garbageSince.get(key) ?? Date.now()]));
     for (const [key, since] of this.#garbageSince)
       ensure(Date.now() - since <= GARBAGE_MS, 'unused objects are deleted', () => key);
+    const excess = (): string => `${this.#bucket.catalog.head.bytes / MB} MB are not condemned`;
+    ensure(Date.now() - this.#fittedAt <= GARBAGE_MS, 'the bucket keeps to its space', excess);
     const bytes = sum([...service.sizes.values()]);
     ensure(bytes <= BUCKET_BYTES * (1 + EXCESS_PART), 'the bucket keeps to its space', () => `${bytes / MB} MB`);
     const ofCatalog = service.sizes.entries().filter(([key]) => key.startsWith(keyOf('catalog', '')));

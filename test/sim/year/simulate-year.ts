@@ -51,7 +51,14 @@ export async function simulateYear(options: YearOptions): Promise<RunReport> {
   using _limits = useScaledLimits();
   const member: Member = new Member(
     {
-      onEvicted: (blob) => rules.noteEviction(blob),
+      onEvicted(blob) {
+        // The collector would catch a thrown violation, and retry its round as after any failure.
+        try {
+          rules.noteEviction(blob);
+        } catch (error) {
+          loop.fail(error);
+        }
+      },
       onCatalogChanged: (changes) => rules.bucket?.noteChanges(changes),
     },
     { storage, limits: blobLimitsFor(seed) },

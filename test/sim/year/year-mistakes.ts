@@ -1,4 +1,4 @@
-import { type Mistake, mistake } from '../mistakes.ts';
+import { breaking, type ExplainedMistake, type Mistake, mistake } from '../mistakes.ts';
 
 const KINDS = 'src/space/kinds.ts';
 const KIND_OF_IMAGE = 'if (space === IMAGE_SPACE && replaced !== true) return null;';
@@ -41,25 +41,34 @@ export const YEAR_MISTAKES: readonly Mistake[] = [
 ];
 
 /** `scripts/sim --year --bucket --mutants` shows that the simulated year finds each. */
-export const YEAR_BUCKET_MISTAKES: readonly Mistake[] = [
-  {
+export const YEAR_BUCKET_MISTAKES: readonly ExplainedMistake[] = [
+  ...breaking('history lasts 30 days', {
     name: 'needed blobs expire in the bucket',
     mutations: [
       { file: RETENTION, find: '!this.#dependencies.needed.isReferenced(blob.name, blob.size) &&', replace: '' },
       { file: RETENTION, find: 'needed.has(name, size) || condemnedAt >', replace: 'condemnedAt >' },
     ],
-  },
-  mistake(
-    'blobs expire without a week of rest',
-    RETENTION,
-    'lastUse + this.#limits.bucketIdleMs <= time',
-    'lastUse <= time',
+  }),
+  ...breaking(
+    'content stays for its retention',
+    mistake(
+      'blobs expire without a week of rest',
+      RETENTION,
+      'lastUse + this.#limits.bucketIdleMs <= time',
+      'lastUse <= time',
+    ),
   ),
-  mistake('the bucket ignores its space', RETENTION, 'if (excess <= 0) return;', 'return;'),
-  mistake(
-    'old segments and checkpoints stay',
-    'node/blobs/bucket/housekeeping.ts',
-    '!described.has(id) && round < closedBefore',
-    'false',
+  ...breaking(
+    'the bucket keeps to its space',
+    mistake('the bucket ignores its space', RETENTION, 'if (excess <= 0) return;', 'return;'),
+  ),
+  ...breaking(
+    'unused objects are deleted',
+    mistake(
+      'old segments and checkpoints stay',
+      'node/blobs/bucket/housekeeping.ts',
+      '!described.has(id) && round < closedBefore',
+      'false',
+    ),
   ),
 ];
