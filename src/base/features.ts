@@ -165,6 +165,8 @@ export const FEATURES = {
   workers: 3,
   /** The credential of a worker can be used from one data folder and boot at a time, so copies are refused. */
   workerPlaces: 5,
+  /** A job with fields of this level or a later one waits for a worker that knows them. */
+  workerLevels: 5,
   /** Pools start and stop machines, and members announce their engines. */
   pools: 3,
   /** The rules of `interruptions.ts` apply to attempts that are lost with a machine. */

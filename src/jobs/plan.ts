@@ -8,6 +8,7 @@ import type { Resources } from '../resources/resources.ts';
 import { parseDuration } from '../base/units.ts';
 import { isolationConstraint, isolationOf, isPrivileged } from './isolation.ts';
 import type { JobSpec } from './spec.ts';
+import { levelConstraint } from './worker-level.ts';
 
 /** The values of a spec that the state machine and the scheduler need, parsed once at submission. */
 export interface JobPlan {
@@ -140,14 +141,15 @@ export function sharePlan(plan: JobPlan): JobPlan {
 
 function constraintsOf(spec: JobSpec): readonly Constraint[] {
   const isolation = isolationOf(spec);
-  if (spec.constraints === undefined && isolation === null) return NO_CONSTRAINTS;
-  const written = (spec.constraints ?? []).map(parseConstraint);
-  if (isolation === null) return written;
-  return [
-    ...written,
-    ...(isPrivileged(spec) ? [isolationConstraint('privileged')] : []),
-    isolationConstraint(isolation),
-  ];
+  const ofLevel = levelConstraint(spec);
+  if (spec.constraints === undefined && isolation === null && ofLevel === null) return NO_CONSTRAINTS;
+  const constraints = (spec.constraints ?? []).map(parseConstraint);
+  if (isolation !== null) {
+    if (isPrivileged(spec)) constraints.push(isolationConstraint('privileged'));
+    constraints.push(isolationConstraint(isolation));
+  }
+  if (ofLevel !== null) constraints.push(ofLevel);
+  return constraints;
 }
 
 function dependenciesOf(written: JobSpec['dependsOn']): readonly Dependency[] {

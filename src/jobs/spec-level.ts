@@ -1,4 +1,4 @@
-import { type Feature, FEATURES, type UsedFeatures } from '../base/features.ts';
+import { type Feature, FEATURES, levelNeededFor, type UsedFeatures } from '../base/features.ts';
 import { isClusterOnly } from '../content/images/image-name.ts';
 import { imagesOf, isPrivileged } from './isolation.ts';
 import type { JobSpec } from './spec.ts';
@@ -26,4 +26,9 @@ export function featuresOfSpec(spec: JobSpec): UsedFeatures {
   ];
   for (const field in spec) used.push(FIELD_FEATURES.get(field) ?? false);
   return used;
+}
+
+/** The level that a worker or a runner process must support to run this job. Members apply `outputsRetention`. */
+export function machineLevelFor(spec: JobSpec): number {
+  return levelNeededFor(featuresOfSpec(spec).filter((feature) => feature !== 'spec.outputsRetention'));
 }

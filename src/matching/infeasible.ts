@@ -1,5 +1,6 @@
 import type { Feature } from '../base/features.ts';
 import { ISOLATIONS, isolationLabel } from '../jobs/isolation.ts';
+import { isLevelConstraint } from '../jobs/worker-level.ts';
 import type { Pool } from '../pools/pool.ts';
 import { formatConstraint } from '../resources/constraint.ts';
 import { ANDROID_KIND, deviceCount, DEVICES_WITHHELD } from '../resources/devices.ts';
@@ -26,16 +27,20 @@ export interface Infeasible {
 }
 
 /**
- * The message says nothing about pools that do not serve the job's project.
+ * The message says nothing about pools that do not serve the job's project. A worker that is only too old counts as able,
+ * so that the job waits for its upgrade.
  * @param clusterHas needed by the state machine, whose results must equal those of older members
  * @returns null if some runner or pool could run the job
  */
 export function whyInfeasible(
   known: Iterable<Capacity>,
-  wanted: WantedOfPool,
+  job: WantedOfPool,
   allPools: Iterable<Pool> = [],
   clusterHas: (feature: Feature) => boolean = () => true,
 ): Infeasible | null {
+  const wanted = clusterHas('workerLevels')
+    ? { ...job, constraints: job.constraints.filter((one) => !isLevelConstraint(one)) }
+    : job;
   // Without a margin, the existing machines of a pool also fit any timeout.
   const marginMs = clusterHas('lifetimeMargin') ? LIFETIME_MARGIN_MS : 0;
   const { project } = wanted;

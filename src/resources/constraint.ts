@@ -10,6 +10,9 @@ export interface Constraint {
 /** The label in which the runner of a member has its id. */
 export const RUNNER_LABEL = 'runner.id';
 
+/** The label in which a worker of an earlier version has the highest cluster level that it supports. */
+export const LEVEL_LABEL = 'quorate.level';
+
 /** The labels that say what a machine is, with other common names for their values. */
 const PLATFORM_NAMES: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   os: { darwin: ['macos', 'osx'], win32: ['windows'] },

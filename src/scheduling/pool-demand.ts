@@ -3,6 +3,7 @@ import type { Timestamp } from '../base/time.ts';
 import type { QueuedJob } from '../jobs/job.ts';
 import { depthOf } from '../jobs/nesting.ts';
 import type { JobPlan } from '../jobs/plan.ts';
+import { isLevelConstraint } from '../jobs/worker-level.ts';
 import { couldHold, demandsByResource, attemptLimit, takesJobs } from '../matching/feasibility.ts';
 import { poolsFor } from '../matching/pool-fit.ts';
 import { isSuspect, meetsPrecautions } from '../matching/precaution.ts';
@@ -204,6 +205,7 @@ function whyUnlike({ total, labels, worker, registeredAt }: RunnerRecord, plan: 
   if (!servesProject({ worker }, plan.project)) return 'their token is not for all projects of the pool';
   const unmet = plan.constraints.find((one) => one.label !== RUNNER_LABEL && !matches(one, labels));
   if (unmet !== undefined) {
+    if (isLevelConstraint(unmet)) return 'their workers are too old for a job: upgrade the program that they start';
     const { label } = unmet;
     return Object.hasOwn(labels, label)
       ? `they have the label ${label}=${labels[label]}`

@@ -12,6 +12,8 @@ const LONG_WAIT_MS = 5 * 60_000;
 const RECENT_MS = 24 * 60 * 60_000;
 const SHOWN = 8;
 const LIMIT_CODES = new Set(['limitNearlyFull', 'projectNearlyFull', 'historyCut']);
+/** The warnings of nodes that concern no single member. */
+const CLUSTER_CODES = new Set(['noMachineForTeams', 'workersOutdated']);
 
 interface Concern {
   readonly tone: 'bad' | 'warn';
@@ -45,7 +47,7 @@ function* ofMembers({ cluster }: Situation): Generator<Concern> {
   }
   const ofNodes = (cluster.nodeWarnings ?? []).filter(({ code }) => !LIMIT_CODES.has(code));
   for (const [text, alike] of Map.groupBy(ofNodes, ({ detail }) => detail)) {
-    const member = alike[0]?.code === 'noMachineForTeams' ? null : (alike[0]?.member ?? null);
+    const member = CLUSTER_CODES.has(alike[0]?.code ?? '') ? null : (alike[0]?.member ?? null);
     const subject = alike.length === 1 ? subjectOf(member) : formatQuantity(alike.length, 'member');
     yield { tone: 'warn', subject, text, href };
   }

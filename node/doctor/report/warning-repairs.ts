@@ -3,7 +3,7 @@ import { LIMIT_GUIDE, limitNamedIn } from '../../../src/base/limit-guide.ts';
 import type { NodeWarningCode } from '../../platform/node-warnings.ts';
 import { either, type Repair, repair, type Severity, word } from './finding.ts';
 
-type Code = WarningView['code'] | AdviceView['code'] | NodeWarningCode | 'noMachineForTeams';
+type Code = WarningView['code'] | AdviceView['code'] | NodeWarningCode | 'noMachineForTeams' | 'workersOutdated';
 type Treatment = readonly [Severity, Repair];
 
 const DOCTOR_THERE = 'quorate doctor --data FOLDER';
@@ -110,6 +110,7 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
       'quorate rejoin --data FOLDER --join TOKEN',
     ),
   ],
+  workersOutdated: ['warning', repair('find these workers, and upgrade them', 'quorate runner list')],
   workerCopied: ['warning', repair('leave the credential out of machine images', 'rm FOLDER/worker.json')],
   tracesNotExported: [
     'warning',

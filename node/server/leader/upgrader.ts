@@ -2,6 +2,7 @@ import { membersOf } from '../../../raft/index.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
+import { isWorkerBelow } from '../../../src/jobs/worker-level.ts';
 import { upgradePolicyOf } from '../../../src/state/cluster/policies.ts';
 import { LATEST_LEVEL, levelOf, levelOfVersion, refuseBelow } from '../../../src/state/tables/cluster-level.ts';
 import type { Member } from '../member/member.ts';
@@ -19,13 +20,14 @@ export type PrepareLevel = (member: NodeId, level: number, mode: LevelRequest) =
 /**
  * Raises the level of the cluster once every member supports a higher one, and either a user asks for it or the time of
  * the upgrade policy has passed. An unreachable member counts as too old, because it may return with an older program.
+ * The time of the policy begins only when no worker is too old, because such workers would no longer get all jobs.
  */
 export class Upgrader {
   readonly #member: Member;
   /** Whether this leader has heard from a member within an election timeout. */
   readonly #isAlive: (member: NodeId) => boolean;
   readonly #prepare: PrepareLevel;
-  /** Null while this node does not lead, or while some member supports no higher level. */
+  /** Null while this node does not lead, or while some member or worker supports no higher level. */
   #ready: { readonly level: number; readonly since: number } | null = null;
   #state: 'stopped' | 'waiting' | 'raising' = 'stopped';
   /** After a failure, the leader tries again by itself only after this time. */
@@ -56,7 +58,8 @@ export class Upgrader {
   async review(): Promise<void> {
     if (this.#state !== 'waiting') return;
     const level = this.#supported();
-    if (level <= levelOf(this.#member.replica.state)) this.#ready = null;
+    const { state } = this.#member.replica;
+    if (level <= levelOf(state) || state.runners.values().some((one) => isWorkerBelow(level, one))) this.#ready = null;
     else if (this.#ready?.level !== level) this.#ready = { level, since: this.#member.monotonicNow() };
     if (this.dueInMs !== 0 || this.#member.monotonicNow() < this.#retryAt) return;
     try {

@@ -1,8 +1,11 @@
 import type { WebSocket } from 'ws';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { FEATURES } from '../../../src/base/features.ts';
 import type { Incarnation, NodeId } from '../../../src/base/ids.ts';
 import { toRejection } from '../../../src/base/refusal.ts';
+import { LEVEL_LABEL } from '../../../src/resources/constraint.ts';
 import type { ChangeEvent } from '../../../src/state/index.ts';
+import { LATEST_LEVEL, levelOfVersion } from '../../../src/state/tables/cluster-level.ts';
 import { every } from '../../platform/every.ts';
 import type { Call } from '../../platform/messages/declarations.ts';
 import { appendLogs, Connection, Handlers } from '../../worker/protocol/index.ts';
@@ -57,6 +60,12 @@ class Session {
     this.place = place;
     this.connection = connect(this);
   }
+
+  /** The value of its `LEVEL_LABEL`; null if it supports the latest level. */
+  get levelLabel(): string | null {
+    const level = Math.max(FEATURES.workers, levelOfVersion(this.version));
+    return level < LATEST_LEVEL ? String(level) : null;
+  }
 }
 
 export type WorkerSession = Readonly<Pick<Session, 'version' | 'place' | 'connection'>>;
@@ -95,7 +104,11 @@ export class Gateway {
     );
     const noAnswer = () => ({});
     this.#serve(core.hello, (request, session) => this.#hello(request, session));
-    this.#serve(core.register, (request, session) => reports.register(session, request));
+    this.#serve(core.register, (request, session) => {
+      const { levelLabel } = session;
+      const labels = levelLabel === null ? request.labels : { ...request.labels, [LEVEL_LABEL]: levelLabel };
+      return reports.register(session, { ...request, labels });
+    });
     this.#serve(core.started, (request, session) => reports.started(session, request));
     this.#serve(core.ended, (request, session) => reports.ended(session, request));
     this.#serve(core.handBack, (request, session) => reports.handBack(session, request).then(noAnswer));
@@ -235,7 +248,14 @@ export class Gateway {
     session.renewing++;
     const answer = await this.#dependencies.renewals.renew({ runner: session.id, incarnation });
     session.renewing--;
-    return answer;
+    // After `unknown`, a worker registers again and keeps its jobs.
+    return answer === 'renewed' && this.#lacksLevelLabel(session) ? 'unknown' : answer;
+  }
+
+  /** A worker does not register when it reconnects, so its record may come from a member of its own version. */
+  #lacksLevelLabel({ id, levelLabel }: Session): boolean {
+    const runner = this.#member.replica.state.runners.get(id);
+    return levelLabel !== null && runner !== undefined && runner.labels[LEVEL_LABEL] !== levelLabel;
   }
 
   #review(): void {

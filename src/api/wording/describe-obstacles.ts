@@ -1,3 +1,4 @@
+import { LEVEL_LABEL } from '../../resources/constraint.ts';
 import { formatCount, formatSize } from './format.ts';
 import type { Lack, Obstacle } from './wait-cause.ts';
 
@@ -44,6 +45,7 @@ export function describeLack({ kind, obstacles }: Lack, runners: number): string
 
 /** Null: the obstacle is no requirement of the job. */
 export function describeUnmet(obstacle: Obstacle | undefined, runner: string): string | null {
+  if (obstacle !== undefined && isTooOld(obstacle)) return `every ${runner} is a worker that is too old for it`;
   if (obstacle?.kind === 'constraint')
     return `no ${runner} ${isolationIn(obstacle) === undefined ? 'matches' : 'offers'} ${nameRequirement(obstacle)}`;
   if (obstacle?.kind !== 'size') return null;
@@ -63,6 +65,7 @@ export function nameRequirement(obstacle: Obstacle): string | null {
     return 'condition' in obstacle ? `${amount} ${obstacle.condition}` : amount;
   }
   if (obstacle.kind !== 'constraint') return null;
+  if (isTooOld(obstacle)) return 'a version that is new enough';
   const isolation = isolationIn(obstacle);
   return isolation === undefined ? `"${obstacle.constraint}"` : `the isolation "${isolation}"`;
 }
@@ -72,6 +75,11 @@ export function isolationIn({ constraint }: { readonly constraint: string }): st
   return /^isolation\.(\w+) == yes$/.exec(constraint)?.[1];
 }
 
+/** Whether the runners are workers that do not know all fields of the job. */
+export function isTooOld(obstacle: Obstacle): boolean {
+  return obstacle.kind === 'constraint' && obstacle.constraint.startsWith(`${LEVEL_LABEL} not in `);
+}
+
 export function describeObstacle(obstacle: Obstacle): string {
   return `${formatCount(obstacle.runners, 'runner')} ${stateOf(obstacle)}`;
 }
@@ -79,6 +87,7 @@ export function describeObstacle(obstacle: Obstacle): string {
 function stateOf(obstacle: Obstacle): string {
   switch (obstacle.kind) {
     case 'constraint':
+      if (isTooOld(obstacle)) return 'too old for the job';
       return `${isolationIn(obstacle) === undefined ? 'not matching' : 'without'} ${nameRequirement(obstacle)}`;
     case 'size':
       return `too small: ${nameRequirement(obstacle)} requested, ${formatMost(obstacle)} in total`;

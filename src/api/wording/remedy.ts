@@ -1,6 +1,6 @@
 import { DEVICE_SET_UP, NOT_EXPOSED, WITHOUT_LEFTOVERS } from '../../resources/devices.ts';
 import type { ExplanationView } from '../views/views.ts';
-import { isolationIn, nameAmount, nameRequirement } from './describe-obstacles.ts';
+import { isolationIn, isTooOld, nameAmount, nameRequirement } from './describe-obstacles.ts';
 import { formatCommand } from './format.ts';
 import { causeOf, type Hold, isProviding, type Lack, type PoolOutlook, type Queued } from './wait-cause.ts';
 
@@ -86,6 +86,7 @@ function forRunners({ kind, obstacles }: Lack): string {
   if (obstacles.some((one) => one.kind === 'room' && one.condition?.endsWith(WITHOUT_LEFTOVERS)))
     return `remove the apps and files of the other project from the device, as in ${DEVICE_SET_UP}`;
   if (kind === 'busy') return 'wait until running jobs end, or add a machine';
+  if (obstacles.some(isTooOld)) return 'upgrade the workers (docs/operations/upgrading.md)';
   if (obstacles.some((one) => one.kind === 'constraint' && one.constraint === NOT_EXPOSED))
     return `connect the Android devices as in ${DEVICE_SET_UP}: isolated jobs get none while other jobs could reach them`;
   if (kind === 'unsuitable' && obstacles.length > 1) return 'add a machine that has all of these, or request less';

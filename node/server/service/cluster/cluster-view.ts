@@ -18,6 +18,7 @@ import {
   faultTolerance,
   type MemberPicture,
   teamWarnings,
+  workerWarnings,
 } from './cluster-warnings.ts';
 
 export interface ClusterSources {
@@ -102,8 +103,8 @@ function memberClocks({ self, positions, now, monotonic }: ClusterSources): Read
 
 /** Sorted by member, so that the order does not depend on who responded first. */
 function collectNodeWarnings({ self, warnings, positions, replica, now }: ClusterSources): NodeWarningView[] {
-  // The warnings about teams concern the whole cluster, but released clients accept new codes only in this list.
-  const own = [...teamWarnings(replica.state, now), ...warnings];
+  // The warnings about teams and workers concern the whole cluster, but released clients accept new codes only in this list.
+  const own = [...teamWarnings(replica.state, now), ...workerWarnings(replica.state), ...warnings];
   return [[self, { warnings: own }] as const, ...positions]
     .toSorted(([one], [other]) => (one < other ? -1 : 1))
     .flatMap(([member, reported]) => reported.warnings.map((warning) => ({ ...warning, member })));

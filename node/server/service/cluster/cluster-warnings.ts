@@ -7,10 +7,13 @@ import type { NodeId } from '../../../../src/base/ids.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import { formatDuration } from '../../../../src/base/units.ts';
 import { type Isolation, isolationLabel, OFFERED } from '../../../../src/jobs/isolation.ts';
+import { isWorkerBelow } from '../../../../src/jobs/worker-level.ts';
 import { declaredBy, poolsServing } from '../../../../src/matching/pool-fit.ts';
 import { POOL_LABEL } from '../../../../src/matching/worker.ts';
+import { LEVEL_LABEL } from '../../../../src/resources/constraint.ts';
 import { type DesiredRole, SET_BACK_FROM_MS } from '../../../../src/state/member.ts';
 import type { ClusterState } from '../../../../src/state/index.ts';
+import { LATEST_LEVEL, levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { NodeWarning } from '../../../platform/node-warnings.ts';
 import { quorumMargin } from '../../cluster/quorum-margin.ts';
 import type { StateDifference } from '../../p2p/dispatch-messages.ts';
@@ -132,6 +135,15 @@ function roomWarnings({ isHeldByParents }: MemberPicture): WarningView[] {
   const detail =
     'jobs hold resources that their children need: if these jobs wait for their children, they are deadlocked; run quorate explain for a child, and cancel some or let them request less';
   return [{ code: 'heldByParents', detail, member: null }];
+}
+
+export function workerWarnings(state: ClusterState): NodeWarning[] {
+  const outdated = [...state.runners.values()].filter((runner) => isWorkerBelow(LATEST_LEVEL, runner));
+  if (outdated.length === 0) return [];
+  const effect =
+    levelOf(state) < LATEST_LEVEL ? 'the level does not rise by itself' : 'jobs with newer fields do not run there';
+  const detail = `an earlier version runs on ${formatCount(outdated.length, 'worker')}, so ${effect}: upgrade those with the label ${LEVEL_LABEL}`;
+  return [{ code: 'workersOutdated', detail }];
 }
 
 /**

@@ -3,6 +3,7 @@ import { Upgrader } from '../../../../node/server/leader/upgrader.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import type { RunnerRecord } from '../../../../src/state/tables/records.ts';
 import { ClusterState } from '../../../../src/state/tables/state.ts';
 import { STATE_LAYERS } from '../../../support/state-layers.ts';
 import { testMember } from '../../../support/test-member.ts';
@@ -85,6 +86,25 @@ describe('the upgrade of a cluster', () => {
     await upgrader.review();
     expect(upgrader.dueInMs).toBe(DAY);
     expect(proposed).toEqual([]);
+  });
+
+  it('begins a day after the last worker that is too old has gone, unless it is requested', async () => {
+    const { upgrader, state, proposed, time, announce } = setUp();
+    for (const id of ['a', 'b', 'c']) announce(id, '0.5.0');
+    const id = 'worker' as NodeId;
+    const worker = { id, labels: { 'quorate.level': '4' }, worker: {} } as unknown as RunnerRecord;
+    await upgrader.review();
+    state.runners.set(id, worker);
+    time.now = 2 * DAY;
+    await upgrader.review();
+    expect(upgrader.dueInMs).toBe(null);
+    state.runners.delete(id);
+    await upgrader.review();
+    expect(upgrader.dueInMs).toBe(DAY);
+    expect(proposed).toEqual([]);
+    state.runners.set(id, worker);
+    await upgrader.raise();
+    expect(proposed).toEqual([{ kind: 'raiseLevel', level: 5 }]);
   });
 
   it('waits for a request when the policy says never', async () => {

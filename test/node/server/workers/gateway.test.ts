@@ -1,6 +1,7 @@
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { VERSION } from '../../../../node/platform/version.ts';
 import { JobTokens } from '../../../../node/server/identity/job-tokens.ts';
 import { WorkerCredentials } from '../../../../node/server/identity/worker-credentials.ts';
 import type { PushedLogs } from '../../../../node/server/logs/pushed-logs.ts';
@@ -36,7 +37,7 @@ import { parseDuration } from '../../../../src/base/units.ts';
 
 const POOL = 'pool' as TokenId;
 const HOUR_MS = 3_600_000;
-const HELLO = { protocol: 1, version: 'test', index: 0, now: START };
+const HELLO = { protocol: 1, version: VERSION, index: 0, now: START };
 const OFFER = { incarnation: I1, total: amounts(), labels: {}, ended: [] };
 const EMPTY_LOGS: Pick<PushedLogs, 'self' | 'append' | 'sizes' | 'cuts'> = {
   self: 'member' as NodeId,
@@ -130,6 +131,21 @@ describe('the gateway', () => {
     const { connection } = await join(1);
     quorum.loss = () => new QuorumLost(5000);
     expect(await connection.closed).toMatchObject({ code: 'noLeader', retryable: true });
+  });
+
+  it('labels a worker of an earlier version, and makes it register again if its record lacks the label', async () => {
+    const { cluster, propose, connect, join } = setUp();
+    const { id, connection } = await connect(1);
+    propose(SYSTEM, [{ kind: 'registerWorker', runner: id, incarnation: I1, total: amounts(), labels: {} }]);
+    await connection.call(core.hello, { ...HELLO, version: '0.4.0' });
+    expect(await connection.call(core.renew, { incarnation: I1 })).toBe('unknown');
+    await connection.call(core.register, OFFER);
+    expect(cluster.state.runners.get(id)?.labels).toMatchObject({ 'quorate.level': '4' });
+    expect(await connection.call(core.renew, { incarnation: I1 })).toBe('renewed');
+
+    const current = await join(2);
+    expect(cluster.state.runners.get(current.id)?.labels).toEqual({ pool: 'linux', 'runner.id': current.id });
+    expect(await current.connection.call(core.renew, { incarnation: I1 })).toBe('renewed');
   });
 
   it('fails an attempt whose outputs have no valid seal', async () => {

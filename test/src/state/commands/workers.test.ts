@@ -1,9 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { makeWorkerCredential } from '../../../../src/access/worker-credential.ts';
 import { listRunners } from '../../../../src/api/endpoints/runners.ts';
+import { toExplanationView } from '../../../../src/api/views/explanation-view.ts';
 import type { Page, RunnerView } from '../../../../src/api/views/views.ts';
+import { describeExplanation } from '../../../../src/api/wording/describe-explanation.ts';
+import { remedyFor } from '../../../../src/api/wording/remedy.ts';
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { WorkerTerms } from '../../../../src/matching/worker.ts';
 import { explain } from '../../../../src/scheduling/explain.ts';
 import { schedule } from '../../../../src/scheduling/place.ts';
@@ -55,6 +59,33 @@ function founded(token = poolToken(), ...commands: Command[]): TestReplica {
     expect(result).toMatchObject({ ok: true });
   return replica;
 }
+
+describe('a worker of level 4', () => {
+  const withOldWorker = () => founded(poolToken(), admit(1), connect(W1, { labels: { 'quorate.level': '4' } }));
+  const plannedIn = ({ state }: TestReplica) => schedule(state, { limit: 9, random: () => 0 });
+
+  it.each<Partial<JobSpec>>([{ buildsFolder: true }, { caches: [{ key: 'key', path: 'cache', keepTimes: true }] }])(
+    'lets a job with %j wait until it is upgraded',
+    (fields) => {
+      const replica = withOldWorker();
+      expect(codesOf(replica.local(submit(1, { spec: { ...fields, infeasible: 'refuse' } })))).toEqual(['ok']);
+      expect(plannedIn(replica)).toEqual([]);
+      expect(codesOf(replica.system(assign(1, 1, W1)))).toEqual(['conflict']);
+      const explanation = toExplanationView(replica.state, replica.job(1))!;
+      expect(describeExplanation(explanation)[0]).toContain('every runner is a worker that is too old for it');
+      expect(remedyFor(explanation)?.text).toContain('upgrade the workers');
+
+      replica.system(connect(W1));
+      expect(plannedIn(replica)).toMatchObject([{ job: jobId(1) }]);
+    },
+  );
+
+  it('gets the jobs behind those that are too new for it', () => {
+    const replica = withOldWorker();
+    replica.local(submit(1, { spec: { buildsFolder: true } }), submit(2, { spec: { outputsRetention: '1h' } }));
+    expect(plannedIn(replica)).toMatchObject([{ job: jobId(2) }]);
+  });
+});
 
 describe('the token of a pool', () => {
   it('needs level 3 and the scope cluster:write', () => {

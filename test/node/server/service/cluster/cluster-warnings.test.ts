@@ -1,8 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { clockWarnings, teamWarnings } from '../../../../../node/server/service/cluster/cluster-warnings.ts';
+import {
+  clockWarnings,
+  teamWarnings,
+  workerWarnings,
+} from '../../../../../node/server/service/cluster/cluster-warnings.ts';
 import type { Grant } from '../../../../../src/access/grants.ts';
+import { makeWorkerCredential } from '../../../../../src/access/worker-credential.ts';
 import type { NodeId, TokenId } from '../../../../../src/base/ids.ts';
-import { amounts, I1, LOCAL, R1, register, TestReplica } from '../../../../src/builders.ts';
+import type { Command } from '../../../../../src/state/index.ts';
+import { amounts, createToken, I1, LOCAL, R1, register, TestReplica } from '../../../../src/builders.ts';
 import { announceEngines, setPool } from '../../../../src/machine-builders.ts';
 
 const EXPIRY = 1000;
@@ -22,6 +28,22 @@ function warningsFor({ state }: TestReplica, some: Partial<Grant> = {}, now = 0)
     .map(({ detail }) => detail)
     .join('\n');
 }
+
+it('says what workers of an earlier version prevent', () => {
+  const replica = clusterWith('process');
+  const { state } = replica;
+  expect(workerWarnings(state)).toEqual([]);
+  const pool = 'pool' as TokenId;
+  const { id: runner, hash } = makeWorkerCredential(new Uint8Array(32));
+  replica.local({ ...createToken(pool, []), workers: { pool } } as Command);
+  replica.system(
+    { kind: 'admitWorker', token: pool, hash, name: 'old' },
+    { kind: 'registerWorker', runner, incarnation: I1, total: amounts(), labels: { 'quorate.level': '4' } },
+  );
+  expect(workerWarnings(state)[0]?.detail).toContain('1 worker, so the level does not rise by itself');
+  replica.system({ kind: 'raiseLevel', level: 5 });
+  expect(workerWarnings(state)[0]?.detail).toContain('1 worker, so jobs with newer fields do not run there');
+});
 
 it('warns if no runner that a team may use has its isolation', () => {
   expect(warningsFor(clusterWith('process'))).toContain('"sandbox", and no runner or pool offers it:');

@@ -1,0 +1,28 @@
+import { FEATURES, levelHas } from '../base/features.ts';
+import { type Constraint, LEVEL_LABEL } from '../resources/constraint.ts';
+import { machineLevelFor } from './spec-level.ts';
+import type { JobSpec } from './spec.ts';
+
+/**
+ * The constraint that keeps a job from workers that would ignore some of its fields; null if it needs none. Members give
+ * the label only to workers of earlier versions, so other runners and the future machines of pools meet the constraint.
+ */
+export function levelConstraint(spec: JobSpec): Constraint | null {
+  const needed = machineLevelFor(spec);
+  // Members of earlier versions accept earlier fields too, and all members must derive the same plan.
+  if (!levelHas(needed, 'workerLevels')) return null;
+  const values = Array.from({ length: needed - FEATURES.workers }, (_, at) => String(FEATURES.workers + at));
+  return { label: LEVEL_LABEL, operator: 'notIn', values };
+}
+
+export function isLevelConstraint({ label, operator }: Constraint): boolean {
+  return label === LEVEL_LABEL && operator === 'notIn';
+}
+
+/** Whether the runner is a worker that does not support this level. */
+export function isWorkerBelow(
+  level: number,
+  { worker, labels }: { readonly worker?: object; readonly labels: Readonly<Record<string, string>> },
+): boolean {
+  return worker !== undefined && Number(labels[LEVEL_LABEL]) < level;
+}
