@@ -85,14 +85,16 @@ export class BlobPuts {
     const bytes = readFile({ disk: this.#disk, path }, { start: 0, end: size }, this.#limits);
     const options = { ...wanted, size };
     if (this.#isHeld(options) || (await this.#stored.find(name)) !== null) return await this.put(name, bytes, options);
-    return await this.#files.withTemporary(async (linked) => {
-      if (!(await this.#disk.link(path, linked))) return await this.put(name, bytes, options);
-      return await this.#reserved([size, { ...options, newOnDisk: 0 }], async () => {
+    // The wait for room can be long, and the folder of blobs must not exceed its capacity meanwhile.
+    const stored = await this.#reserved([size, { ...options, newOnDisk: 0 }], () =>
+      this.#files.withTemporary(async (linked) => {
+        if (!(await this.#disk.link(path, linked))) return null;
         await consume(name, bytes, this.#limits, async () => {});
         await this.#files.syncFile(linked);
         return await this.#placeFile(name, size, options, () => this.#files.moveIn(name, linked));
-      });
-    });
+      }),
+    );
+    return stored ?? (await this.put(name, bytes, options));
   }
 
   /** Moves a file in the folder `incoming` to its place. The caller has verified and synced its bytes. */

@@ -393,6 +393,17 @@ describe('a file of this machine', () => {
     expect([disk.filesOpen(), (await stat(path)).nlink]).toEqual([0, 1]);
   });
 
+  test('is linked into the folder of blobs only once it has room there', async () => {
+    const folder = await tempFolder();
+    const disk = systemDisk(new Semaphore(4));
+    const link = vi.fn(disk.link);
+    const store = await openStore(join(folder, 'blobs'), { disk: { ...disk, link }, capacityBytes: HELLO.length - 1 });
+    const path = join(folder, 'output');
+    await writeFile(path, HELLO);
+    await expect(store.adopt(NAME, path, { keepUntil: null })).rejects.toMatchObject({ code: 'diskFull' });
+    expect(link).not.toHaveBeenCalled();
+  });
+
   test('becomes a blob without a copy of its bytes, and stays in place', async () => {
     const folder = await tempFolder();
     const store = await openStore(join(folder, 'blobs'));
