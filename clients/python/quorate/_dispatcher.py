@@ -23,7 +23,7 @@ from ._client import Client
 from ._errors import ApiError, QuorateError
 from ._future import Call, WarmJob
 from ._jobs import BATCH_JOBS, FINAL_STATES
-from ._lease import RENEWALS_PER_LEASE, renew_until
+from ._lease import renew_until
 from ._packing import Packer, load_result, read_result
 from ._reuse import Reuse
 from ._transport import NETWORK_ERRORS
@@ -96,10 +96,10 @@ class Dispatcher:
         return self._has_expired and not self._is_shut_down
 
     def check_lease(self) -> None:
-        """Asks the cluster if the last check is old. After a suspension, a call can come before the next renewal."""
+        """Asks the cluster if renewals were missed. After a suspension, a call can come before the next renewal."""
         if "lease" not in self._group or self._has_expired or self._is_shut_down:
             return
-        if abs(time.time() - self._lease_checked_at) < self._group["lease"]["durationMs"] / 1000 / RENEWALS_PER_LEASE:
+        if abs(time.time() - self._lease_checked_at) < self._group["lease"]["durationMs"] / 1000 / 2:
             return
         try:
             self._client.groups.renew(self.group)
@@ -437,8 +437,11 @@ class Dispatcher:
             self._on_state(id, "purged")
 
     def _renew(self) -> None:
+        def on_renewed(sent_at: float) -> None:
+            self._lease_checked_at = sent_at
+
         try:
-            renew_until(self._client._transport, self._group, self._finished)
+            renew_until(self._client._transport, self._group, self._finished, on_renewed)
         except ApiError as error:
             if error.code != "leaseExpired":
                 raise

@@ -81,12 +81,9 @@ class Executor(concurrent.futures.Executor):
             return dispatcher
 
         self._succession = Succession(start_dispatcher)
-        weakref.finalize(self, self._succession.close)
-
-    @property
-    def group(self) -> str:
+        self.group = self._succession.current.group
         """The id of the group of its latest jobs."""
-        return self._succession.current.group
+        weakref.finalize(self, self._succession.close)
 
     @property
     def _max_workers(self) -> int:
@@ -101,12 +98,16 @@ class Executor(concurrent.futures.Executor):
         if self._pid != os.getpid():
             raise RuntimeError("an executor does not work in a forked process; create another one there")
         name = _name_of(fn)
-        self._succession.current.wait_for_room()
+        dispatcher = self._succession.current
+        dispatcher.wait_for_room()
         try:
             data = pickle_call(fn, args, kwargs)
         except Exception as error:
             raise pickle.PicklingError(f"cannot serialize {name}, its arguments or what it uses: {error}") from error
-        return self._succession.add(name, data)
+        call = self._succession.add(name, data)
+        if self._succession.current is not dispatcher:
+            self.group = self._succession.current.group
+        return call
 
     def map(
         self,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from enum import Enum
@@ -38,8 +39,13 @@ def create_with_lease(create: Callable[[GroupSpec], Group], spec: GroupSpec, lea
     return create(spec)
 
 
-def renew_until(transport: Transport, group: Group, stop: threading.Event) -> None:
-    """Also returns when the group has no lease to renew. Raises ApiError, such as `leaseExpired`, for a refusal."""
+def renew_until(
+    transport: Transport, group: Group, stop: threading.Event, on_renewed: Callable[[float], None] = lambda _: None
+) -> None:
+    """Also returns when the group has no lease to renew. Raises ApiError, such as `leaseExpired`, for a refusal.
+
+    `on_renewed` gets the time of the wall clock at which a successful renewal was sent.
+    """
     if "lease" not in group:
         return
     interval = group["lease"]["durationMs"] / 1000 / RENEWALS_PER_LEASE
@@ -48,6 +54,7 @@ def renew_until(transport: Transport, group: Group, stop: threading.Event) -> No
     # The first renewal is immediate, because the group may be from an earlier start of the program.
     pause = 0.0
     while not stop.wait(pause):
+        sent_at = time.time()
         try:
             renewed = call(hasty, "POST", f"/v1/groups/{segment(group['id'])}/renew", repeatable=True)
         except QuorateError as error:
@@ -58,6 +65,7 @@ def renew_until(transport: Transport, group: Group, stop: threading.Event) -> No
         else:
             if renewed["lease"]["state"] != "held":
                 return
+            on_renewed(sent_at)
             pause = interval
 
 

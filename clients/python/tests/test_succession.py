@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import queue
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from types import SimpleNamespace
 from typing import Any, cast
 
@@ -28,6 +28,7 @@ class LeasedGroup(FakeCluster):
         self.code: str | None = None
         """With which the cluster refuses renewals and submissions."""
         self.late_renewal: queue.Queue[ApiError] = queue.Queue()
+        self.on_renewed: queue.Queue[Callable[[float], None]] = queue.Queue()
         super().__init__(lease={"durationMs": LEASE_SECONDS * 1000})
 
     def renew(self, _id: str) -> None:
@@ -63,7 +64,8 @@ class Program:
 
 @pytest.fixture
 def program(monkeypatch: pytest.MonkeyPatch) -> Iterator[Program]:
-    def renew_until(group: LeasedGroup, *_: object) -> None:
+    def renew_until(group: LeasedGroup, _view: object, _stop: object, on_renewed: Callable[[float], None]) -> None:
+        group.on_renewed.put(on_renewed)
         raise group.late_renewal.get()
 
     monkeypatch.setattr(_dispatcher, "renew_until", renew_until)
@@ -84,6 +86,14 @@ def test_a_lease_that_is_still_held_is_checked_once(program: Program) -> None:
     program.groups[0].suspend(None)
     assert [program.run(name) for name in "ab"] == ["a", "b"]
     assert [group.renewals for group in program.groups] == [1]
+
+
+def test_a_call_sends_no_renewal_while_the_thread_renews(program: Program) -> None:
+    [group] = program.groups
+    group.suspend(None)
+    group.on_renewed.get(timeout=60)(time.time())
+    assert program.run("a") == "a"
+    assert group.renewals == 0
 
 
 def test_a_job_that_ended_before_the_expiry_keeps_its_result(program: Program) -> None:
@@ -122,8 +132,10 @@ def test_an_executor_continues_in_the_new_group(program: Program, monkeypatch: p
     client = SimpleNamespace(groups=SimpleNamespace(create=lambda spec: spec))
     with Executor(client=cast(Any, client)) as executor:
         assert executor.group == "group"
+        executor.group = "assigned by the program"
         program.groups[-1].suspend("leaseExpired")
         results = executor.map(abs, [-1])
+        assert executor.group == "group"
         assert program.groups[-1].batches.get(timeout=60) == ["abs"]
         program.groups[-1].answers.release()
         program.groups[-1].report("job", "abs", "succeeded")
