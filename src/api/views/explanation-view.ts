@@ -148,9 +148,8 @@ const live = z.object({
     ),
   waitsFor: z
     .exactOptional(z.string())
-    .describe(
-      'What keeps it from starting, such as inputs on nodes that cannot be reached, or from storing its outputs.',
-    ),
+    .describe('What keeps it from starting, such as inputs on nodes that cannot be reached.'),
+  outputsWaitFor: z.exactOptional(z.string()).describe('What keeps it from storing its outputs after its command.'),
   makesRoomFor: z
     .object({ job: z.string(), priority: z.number(), since: time })
     .nullable()

@@ -100,12 +100,13 @@ function describeLive({
   attempt,
   runner,
   waitsFor,
+  outputsWaitFor,
   lendsTo = 0,
   makesRoomFor,
   preempted,
 }: Live): readonly string[] {
   const place = `attempt ${attempt} on runner ${runner}`;
-  const wait = waitsFor?.replace(/^(its inputs|room for its outputs):/, 'it waits for $&');
+  const wait = (waitsFor ?? outputsWaitFor)?.replace(/^(its inputs|room for its outputs):/, 'it waits for $&');
   const head = wait === undefined ? [`${state}: ${place}`] : [`${state}: ${wait}`, `  ${place}`];
   const preempting =
     makesRoomFor === null

@@ -110,7 +110,6 @@ export function describeNotice({ lines: [summary, ...details], next }: WaitNotic
 function reasonOf(explanation: ExplanationView): string | null {
   if (isBlocked(explanation)) return remedyFor(explanation)?.text.replaceAll(/ \d\S*|s\b/g, '') ?? 'blocked';
   if (explanation.state === 'waiting') return explanation.why;
-  if (explanation.state === 'running') return null;
   // An assigned job starts within milliseconds, unless it needs something first, such as its image.
   return explanation.state === 'queued' || 'waitsFor' in explanation ? explanation.state : null;
 }

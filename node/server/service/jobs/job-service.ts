@@ -65,7 +65,11 @@ export class JobService {
     if (explanation.state === 'running' && bucketOf(this.#replica.state) === null) return explanation;
     const { runner, attempt } = explanation;
     const waitsFor = await this.#inquiry.attemptWait(runner as NodeId, { job: id, attempt });
-    return waitsFor === null ? explanation : { ...explanation, waitsFor };
+    if (waitsFor === null) return explanation;
+    // Released clients report `waitsFor` as the reason why a job has not started.
+    return explanation.state === 'running'
+      ? { ...explanation, outputsWaitFor: waitsFor }
+      : { ...explanation, waitsFor };
   }
 
   /** @throws Rejection `notFound` */

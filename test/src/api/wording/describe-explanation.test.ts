@@ -124,7 +124,7 @@ it.each<[string, ExplanationView]>([
   ['assigned: it waits for its inputs: away', { ...LIVE, state: 'assigned', waitsFor: 'its inputs: away' }],
   [
     'running: it waits for room for its outputs: away',
-    { ...LIVE, state: 'running', waitsFor: 'room for its outputs: away' },
+    { ...LIVE, state: 'running', outputsWaitFor: 'room for its outputs: away' },
   ],
 ])('says in the first line: %s', (answer, explanation) => {
   expect(describeExplanation(explanation)[0]).toContain(answer);

@@ -52,7 +52,7 @@ it.each<[string, ExplanationView]>([
 });
 
 it('does not say that a job whose outputs wait has not started', async () => {
-  expect(await watch(() => ({ ...LIVE, state: 'running', waitsFor: 'room for its outputs: away' }))).toEqual([]);
+  expect(await watch(() => ({ ...LIVE, state: 'running', outputsWaitFor: 'room for its outputs: away' }))).toEqual([]);
 });
 
 it('reports a new reason, but not new amounts', async () => {

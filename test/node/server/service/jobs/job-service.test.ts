@@ -340,8 +340,8 @@ it('asks what a running job waits for only if the cluster has a bucket', async (
     watch: new JobWatch(),
     inquiry: { attemptWait: async () => reason },
   });
-  expect(await jobs.explain(jobId(1), 'stale')).not.toHaveProperty('waitsFor');
+  expect(await jobs.explain(jobId(1), 'stale')).not.toHaveProperty('outputsWaitFor');
   for (let level = 2; level <= LATEST_LEVEL; level += 1) replica.system({ kind: 'raiseLevel', level });
   replica.local(setBucket());
-  expect(await jobs.explain(jobId(1), 'stale')).toMatchObject({ state: 'running', waitsFor: reason });
+  expect(await jobs.explain(jobId(1), 'stale')).toMatchObject({ state: 'running', outputsWaitFor: reason });
 });
