@@ -51,7 +51,8 @@ export function useQuery<Value>(
       if (!isBusy && !document.hidden && !signal.aborted) void load();
     };
     const load = async (): Promise<void> => {
-      [isBusy, isStale] = [true, false];
+      isBusy = true;
+      isStale = false;
       clearTimeout(timer);
       const began = performance.now();
       let nextMs = latest.current.refresh.everyMs;

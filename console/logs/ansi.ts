@@ -48,7 +48,8 @@ function colourOf(parameters: string): string {
 }
 
 function nearest(channels: readonly number[]): string {
-  const [low, high] = [Math.min(...channels), Math.max(...channels)];
+  const low = Math.min(...channels);
+  const high = Math.max(...channels);
   if (high - low < CHROMA_MIN) return '';
   return COLOURS[channels.reduce((code, value, i) => code + (2 * value > low + high ? 2 ** i : 0), 0)] ?? '';
 }

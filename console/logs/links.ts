@@ -31,7 +31,8 @@ export function splitAtLinks(spans: readonly Span[], { isCut }: Pick<LogLine, 'i
 
 /** A URL ends before a bracket that it has not opened, and before the punctuation of its sentence. */
 function withoutPunctuation(candidate: string): string {
-  let [depth, end] = [0, 0];
+  let depth = 0;
+  let end = 0;
   for (const [at, character] of candidate.split('').entries()) {
     if ('(['.includes(character)) depth += 1;
     else if (')]'.includes(character) && (depth -= 1) < 0) break;

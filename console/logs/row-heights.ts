@@ -15,7 +15,8 @@ export class RowHeights {
   }
 
   rowAt(top: number): number {
-    let [low, high] = [0, Math.floor(top / ROW_PX)];
+    let low = 0;
+    let high = Math.floor(top / ROW_PX);
     while (low < high) {
       const middle = Math.ceil((low + high) / 2);
       if (this.topOf(middle) <= top) low = middle;

@@ -90,7 +90,10 @@ export function sumUp(path: readonly Bar[], now: number): PathTimes {
     sum.waiting += waiting;
     sum.running += running;
     sum.between += Math.max(0, next - end);
-    if (running > most) [most, sum.longest] = [running, bar];
+    if (running > most) {
+      most = running;
+      sum.longest = bar;
+    }
   }
   return sum;
 }

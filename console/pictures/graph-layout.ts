@@ -40,10 +40,12 @@ export function layOut(nodes: readonly GraphNode[]): Layout {
   const placed: Layout['nodes'][number][] = [];
   /** Where the edges of each node leave the previous layer, and their path up to there. */
   let exits = new Map<GraphNode, { readonly place: Place; readonly path: string }>();
-  let [nextX, height] = [0, 0];
+  let nextX = 0;
+  let height = 0;
   for (const [layer, members] of layers) {
     const wanted = members.map(({ label }) => label.length * CHARACTER_PX + BESIDE_LABEL);
-    const [x, width] = [nextX, Math.min(NODE_WIDTH_MAX, Math.max(NODE.width, ...wanted))];
+    const x = nextX;
+    const width = Math.min(NODE_WIDTH_MAX, Math.max(NODE.width, ...wanted));
     nextX += width + LAYER_GAP;
     const previous = exits;
     const placeOf = (node: GraphNode, size: number, sources: Iterable<GraphNode>): Place => {
@@ -70,11 +72,13 @@ export function layOut(nodes: readonly GraphNode[]): Layout {
 
 /** Moves the places apart, and keeps their middle where possible. @returns the lower end of the last */
 function spread(places: readonly Place[]): number {
-  let [bottom, moved] = [-Infinity, 0];
+  let bottom = -Infinity;
+  let moved = 0;
   for (const place of places) {
     const y = Math.max(place.y, bottom + GAP + place.height / 2);
     moved += (y - place.y) / places.length;
-    [place.y, bottom] = [y, y + place.height / 2];
+    place.y = y;
+    bottom = y + place.height / 2;
   }
   const shift = Math.min(moved, (places[0]?.y ?? 0) - NODE.height / 2);
   for (const place of places) place.y = Math.round(place.y - shift);

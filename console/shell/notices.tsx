@@ -33,7 +33,9 @@ export function ConnectionNotice({ session }: { readonly session: SessionView })
 }
 
 function watcherFor(first: SessionView, show: (next: Connection) => void): (check: Check) => void {
-  let [last, leader, wasUnreachable] = [first, first.leader, false];
+  let last = first;
+  let leader = first.leader;
+  let wasUnreachable = false;
   function leave(state: keyof typeof OUTAGES, others: SessionView['others']): void {
     wasUnreachable = true;
     void moveToOther(others);
@@ -53,7 +55,9 @@ function watcherFor(first: SessionView, show: (next: Connection) => void): (chec
       show({ state: 'connected', news: `${change}. This page continues at ${location.host}.` });
       refreshAll();
     }
-    [last, leader, wasUnreachable] = [check, check.leader ?? leader, false];
+    last = check;
+    leader = check.leader ?? leader;
+    wasUnreachable = false;
   };
 }
 

@@ -32,7 +32,8 @@ export async function putAll(
 async function* batchesIn(source: AsyncIterable<Uint8Array>): AsyncGenerator<readonly Uint8Array[], void> {
   const full: Uint8Array[][] = [];
   let batch: Uint8Array[] = [];
-  let [count, bytes] = [0, 0];
+  let count = 0;
+  let bytes = 0;
   const add = (blob: Uint8Array): void => {
     if ((count += 1) > LIMITS.blobNames) {
       const limit = { name: 'blobNames', value: LIMITS.blobNames };
@@ -41,7 +42,8 @@ async function* batchesIn(source: AsyncIterable<Uint8Array>): AsyncGenerator<rea
     batch.push(blob);
     if ((bytes += blob.length) < BLOB_LIMITS.batchBytes && batch.length < BLOB_LIMITS.batchBlobs) return;
     full.push(batch);
-    [batch, bytes] = [[], 0];
+    batch = [];
+    bytes = 0;
   };
   const decoder = new FrameDecoder(add, { maxFrameBytes: LIMITS.batchedBlobBytes, frames: 'views' });
   for await (const chunk of source) {

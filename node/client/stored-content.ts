@@ -41,7 +41,8 @@ export async function* download(
     const chunks = await open(received);
     try {
       for await (const chunk of chunks) {
-        [received, tries] = [received + chunk.length, 0];
+        received += chunk.length;
+        tries = 0;
         hasher.update(chunk);
         yield chunk;
       }

@@ -61,7 +61,8 @@ export async function sendBlobs(
   };
   // Folders follow the files that they refer to.
   for (const uploads of [files, directories]) {
-    const [batched, single] = [uploads.filter(fitsBatch), uploads.filter((one) => !fitsBatch(one))];
+    const batched = uploads.filter(fitsBatch);
+    const single = uploads.filter((one) => !fitsBatch(one));
     await forEachAtOnce(
       inBatches(batched, ({ digest }) => digest.size),
       SENT_AT_ONCE.batches,

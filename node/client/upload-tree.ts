@@ -103,7 +103,8 @@ class SentBatches implements FileHolder {
   }
 
   #passOn(): void {
-    const [buffer, files] = [this.#buffer, this.#files];
+    const buffer = this.#buffer;
+    const files = this.#files;
     for (const { digest } of files) this.passedOn.add(digest.hash);
     const sending: Promise<unknown> = this.#send(files)
       .then(

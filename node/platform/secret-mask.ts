@@ -122,7 +122,8 @@ export class MaskedTexts {
   }
 
   #addText(form: Buffer, kind: keyof Forms): void {
-    const [key, text] = [form.readInt32BE(0), form.toString('latin1')];
+    const key = form.readInt32BE(0);
+    const text = form.toString('latin1');
     const others = this.#byKey.get(key);
     if (others !== undefined) {
       others.texts.push(text);
@@ -202,7 +203,8 @@ export class MaskedTexts {
 
 /** The first of the sorted texts in a range that has at least this byte at a position, or the end of the range. */
 function firstFrom(byte: number, position: number, texts: readonly string[], from: number, to: number): number {
-  let [low, high] = [from, to];
+  let low = from;
+  let high = to;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((texts[middle] as string).charCodeAt(position) < byte) low = middle + 1;

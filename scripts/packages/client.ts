@@ -59,7 +59,8 @@ if (import.meta.main) {
   const [, , name, destination] = process.argv;
   if (name === undefined || destination === undefined) throw new Error('usage: client.ts NAME FOLDER');
   await using temp = await mkdtempDisposable(join(tmpdir(), 'quorate-client-'));
-  const [bundled, work] = [join(temp.path, 'bundled'), join(temp.path, 'package')];
+  const bundled = join(temp.path, 'bundled');
+  const work = join(temp.path, 'package');
   await bundleClient(bundled);
   await mkdir(work);
   await mkdir(destination, { recursive: true });

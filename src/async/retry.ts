@@ -33,7 +33,8 @@ const TRY_PART = 1 / 8;
  * @returns a function to call after each failure, which is false once the time is over
  */
 export function patience(ms: number, clock: () => number): () => boolean {
-  let [leftMs, failedAt] = [ms, Infinity];
+  let leftMs = ms;
+  let failedAt = Infinity;
   return () => {
     leftMs -= Math.min(Math.max(0, clock() - failedAt), ms * TRY_PART);
     failedAt = clock();

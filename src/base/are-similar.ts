@@ -1,6 +1,7 @@
 /** Apart from case and separators, they differ in one short run of letters. */
 export function areSimilar(known: string, given: string): boolean {
-  const [a, b] = [plain(known), plain(given)];
+  const a = plain(known);
+  const b = plain(given);
   const shorter = Math.min(a.length, b.length);
   let same = 0;
   while (same < shorter && a[same] === b[same]) same += 1;

@@ -30,7 +30,8 @@ export function applyStyleCode(style: TextStyle, parameters: string): void {
   const codes = (parameters.includes(':') ? withoutColons(parameters) : parameters).split(';').map(Number);
   for (let code = codes.shift(); code !== undefined; code = codes.shift()) {
     const value = EXTENDED.has(code) ? [code, ...extendedColour(codes)].join(';') : String(code);
-    const [cleared, set] = [CLEARS[code], SETS[code] ?? SETS_BY_TENS[Math.floor(code / 10)]];
+    const cleared = CLEARS[code];
+    const set = SETS[code] ?? SETS_BY_TENS[Math.floor(code / 10)];
     if (code === 0) style.clear();
     else if (cleared !== undefined) style.delete(cleared);
     else if (set !== undefined) style.set(set, value);

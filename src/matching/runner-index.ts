@@ -117,7 +117,10 @@ export class RunnerIndex<
       const byValue = this.#valuesOf(label);
       const sets = [...new Set(values)].flatMap((value) => byValue?.get(value) ?? []);
       const count = sets.reduce((sum, { size }) => sum + size, 0);
-      if (count < least) [fewest, least] = [sets, count];
+      if (count < least) {
+        fewest = sets;
+        least = count;
+      }
     }
     const found = fewest?.flatMap((runners) => [...runners]) ?? null;
     if (found === null || this.#withDevices.size === 0 || Object.keys(demand.custom).length === 0) return found;

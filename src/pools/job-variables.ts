@@ -52,7 +52,8 @@ export function jobVariables(
   const withheld: string[] = [];
   if ((env[SOURCES_VARIABLE] ?? env[LIST_VARIABLE]) === undefined) return { passed, withheld };
   const wordsIn = (name: string): ReadonlySet<string> => new Set(env[name]?.split(/[\s,]+/));
-  const [words, listed] = [wordsIn(SOURCES_VARIABLE), wordsIn(LIST_VARIABLE)];
+  const words = wordsIn(SOURCES_VARIABLE);
+  const listed = wordsIn(LIST_VARIABLE);
   const variables = Object.entries(env).flatMap(([name, value]) =>
     value === undefined || OF_WORKER.test(name) ? [] : [{ name, value }],
   );

@@ -20,7 +20,8 @@ export function plus(a: StoredBytes, b: StoredBytes): StoredBytes {
 
 /** Attempts that ended before the cluster counted have no `logBytes`, and are not subtracted later either. */
 export function storedBy(attempts: readonly EndedAttempt[]): StoredBytes {
-  let [files, logs] = [0, 0];
+  let files = 0;
+  let logs = 0;
   for (const { outputs, outputsLost, logBytes } of attempts) {
     if (logBytes === undefined) continue;
     if (outputsLost !== true) files += outputs?.bytes ?? 0;

@@ -150,7 +150,8 @@ export class Loans {
         ? runners.filter((one) => this.#lendersAt.has(one.record.id) || this.#reserved.has(one))
         : [...new Set([...this.#listed(this.#lendersAt.keys()), ...reserved])];
     for (const { job, placement } of assigned) {
-      const [plan, allocation] = [state.jobs.get(job)?.plan, state.allocations.get(placement.runner)];
+      const plan = state.jobs.get(job)?.plan;
+      const allocation = state.allocations.get(placement.runner);
       if (plan !== undefined && allocation !== undefined) this.#count(plan, allocation);
     }
   }

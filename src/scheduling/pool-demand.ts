@@ -231,7 +231,8 @@ function queuedGroups(state: ClusterState, sampled: number, without: readonly Qu
   for (const run of state.nested.pending.values()) {
     const first = run.values().next().value;
     if (first?.state !== 'queued') continue;
-    const [depth, key] = [depthOf(first), demandKey(first)];
+    const depth = depthOf(first);
+    const key = demandKey(first);
     nested.set(key, (nested.get(key) ?? 0) + run.size);
     const gone = leftOut.get(`${depth} ${key}`) ?? [];
     const rest = run.values().filter((job): job is QueuedJob => job.state === 'queued' && !gone.includes(job));

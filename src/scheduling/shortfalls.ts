@@ -93,7 +93,8 @@ export function shortfallsIn(index: ClusterState['runnerIndex']): (need: Need) =
  */
 export function clearlyFitsOnMoreThan(count: number, runners: readonly Allocation[], need: Need): boolean {
   if (runners.length <= count) return false;
-  let [roomy, full] = [0, 0];
+  let roomy = 0;
+  let full = 0;
   for (const allocation of runners) {
     if (shortfallOf(allocation, need) <= 0) roomy += 1;
     else full += 1;

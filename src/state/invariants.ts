@@ -171,7 +171,8 @@ function checkNested({ nested, jobs, allocations }: ClusterState): void {
   assert(new Set(nested.lenders).symmetricDifference(rebuilt.lenders).size === 0, 'the lenders are known');
   for (const id of nested.lenders)
     assert(nested.below(id).size === rebuilt.below(id).size, 'their nested jobs are known');
-  const [kept, wanted] = [pendingOf(nested), pendingOf(rebuilt)];
+  const kept = pendingOf(nested);
+  const wanted = pendingOf(rebuilt);
   assert(kept.symmetricDifference(wanted).size === 0, 'the jobs that could borrow are known as they now are');
   const loans = [...jobs.values()].filter(isLive).filter(({ current }) => current.borrowsAt !== undefined);
   const loansAt = Map.groupBy(loans, ({ current }) => current.runner);

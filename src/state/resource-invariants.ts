@@ -57,7 +57,8 @@ function checkTurns(state: ClusterState): void {
   const rebuilt = new TurnOrder(state);
   assert(isSameOrder(state.turns.root(), rebuilt.root()), 'the order of the lanes is the one that would be built now');
   for (const name of state.queue.queues.keys()) {
-    const [kept, own] = [state.turns.get(name), rebuilt.get(name)];
+    const kept = state.turns.get(name);
+    const own = rebuilt.get(name);
     assert(
       kept?.settings === own?.settings &&
         kept?.byProject.size === own?.byProject.size &&
@@ -82,7 +83,8 @@ function frontJobsOf(turns: TurnOrder): Set<Job> {
 }
 
 function isSameOrder(kept: ShareTurn, rebuilt: ShareTurn): boolean {
-  const [below, wanted] = [[...kept.below.values()], [...rebuilt.below.values()]];
+  const below = [...kept.below.values()];
+  const wanted = [...rebuilt.below.values()];
   return (
     kept.name === rebuilt.name &&
     kept.isOneQueue === rebuilt.isOneQueue &&

@@ -89,7 +89,8 @@ function firstShareOf(queue: readonly Candidate[], { workers, queuedMs, runningM
 
 /** How long the requesting worker has to work if the queue is divided so that all end together. */
 function shareOf({ workers, queuedMs, runningMs }: Outlook): number {
-  let [sharing, totalMs] = [Math.max(workers - runningMs.length, 1), queuedMs];
+  let sharing = Math.max(workers - runningMs.length, 1);
+  let totalMs = queuedMs;
   for (const ms of runningMs.toSorted((a, b) => a - b)) {
     if (ms >= totalMs / sharing) break;
     sharing += 1;

@@ -145,7 +145,10 @@ export class PoolQueue {
     const tasks = chosen
       .map(({ task }) => task)
       .filter((task, at) => (tests += task.members.length) <= batchTests || at === 0);
-    for (const task of tasks) [task.queued, task.batched] = [task.queued - 1, task.batched + 1];
+    for (const task of tasks) {
+      task.queued -= 1;
+      task.batched += 1;
+    }
     return { tasks, repeats: null };
   }
 
@@ -196,12 +199,15 @@ export class PoolQueue {
         (one) => failedPatterns(one).length === 0 || !isWhollyQuarantined(one.test, this.#options),
       );
       const repeated = this.#detach(task, rest.length > 0 ? rest : able) ?? task;
-      [repeated.recheck, repeated.queued, repeated.starts] = ['running', 1, task.starts];
+      repeated.recheck = 'running';
+      repeated.queued = 1;
+      repeated.starts = task.starts;
       const partial = repeated.members.filter((member) => failedPatterns(member).length > 0);
       if (partial.length === 0) continue;
       for (const member of partial) member.omitted.push(failedPatterns(member));
       // It runs alone, because a pattern would also match the cases of other units.
-      [repeated.queued, repeated.batched] = [0, 1];
+      repeated.queued = 0;
+      repeated.batched = 1;
       this.#parts.push({ tasks: [repeated], repeats: null });
     }
   }

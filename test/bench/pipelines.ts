@@ -32,11 +32,9 @@ export const pipelines: Table = {
     'aim',
   ],
   async measure(run) {
-    const [count, jobs, seconds] = [
-      run.size('pipelines', run.scaled(200)),
-      run.size('jobs', 20),
-      run.size('seconds', 5),
-    ];
+    const count = run.size('pipelines', run.scaled(200));
+    const jobs = run.size('jobs', 20);
+    const seconds = run.size('seconds', 5);
     const figures = new Figures();
     let elections = 0;
     for (let round = 1; round <= run.rounds; round += 1) {
@@ -104,7 +102,8 @@ async function gapsOf(client: QuorateClient, group: string) {
   const timeOf = (job: JobView | undefined, field: 'startedAt' | 'endedAt'): number =>
     Date.parse(job?.attempts.at(-1)?.[field] ?? '');
   return chain.slice(1).map((job, before) => {
-    const [end, final] = [timeOf(chain[before], 'endedAt'), Date.parse(chain[before]?.finalAt ?? '')];
+    const end = timeOf(chain[before], 'endedAt');
+    const final = Date.parse(chain[before]?.finalAt ?? '');
     return { submitted: Date.parse(job.submittedAt) - final, started: timeOf(job, 'startedAt') - end };
   });
 }

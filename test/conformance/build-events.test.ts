@@ -83,7 +83,8 @@ describe('the events of a build', () => {
     await publish(inProject('team-a', 3));
     await publish(inProject('team-b', 2));
     const countIn = async (project: string) => (await http.invocations.get(id, { project })).events.count;
-    expect([await countIn('team-a'), await countIn('team-b')]).toEqual([3, 2]);
+    expect(await countIn('team-a')).toBe(3);
+    expect(await countIn('team-b')).toBe(2);
     await expect(http.invocations.get(id)).rejects.toMatchObject({ code: 'conflict' });
   });
 

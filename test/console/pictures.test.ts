@@ -85,11 +85,14 @@ describe('the layout', () => {
     expect(nodes).toHaveLength(60);
     for (const { node, x, y, edges } of nodes) {
       expect(nodes.filter((other) => other.x === x && Math.abs(other.y - y) < NODE.height)).toHaveLength(1);
-      expect([y >= 0, y + NODE.height <= height, x + NODE.width <= width]).toEqual([true, true, true]);
+      expect(y >= 0).toBe(true);
+      expect(y + NODE.height <= height).toBe(true);
+      expect(x + NODE.width <= width).toBe(true);
       expect(new Set(edges.keys())).toEqual(node.needs);
       for (const from of nodes.filter((other) => edges.has(other.node))) {
         expect(from.x).toBeLessThan(x);
-        const [start, end] = [`M${from.x + NODE.width} ${from.y + NODE.height / 2}C`, ` ${x} ${y + NODE.height / 2}`];
+        const start = `M${from.x + NODE.width} ${from.y + NODE.height / 2}C`;
+        const end = ` ${x} ${y + NODE.height / 2}`;
         expect(edges.get(from.node)).toMatch(new RegExp(`^${start}.*${end}$`));
       }
     }

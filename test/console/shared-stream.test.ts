@@ -56,11 +56,9 @@ afterEach(() => {
 });
 
 it('shares one stream among the tabs of a login, and with no others', async () => {
-  expect([await openTab('ann', 'a'), await openTab('bob', 'b'), await openTab('ann', 'c')]).toEqual([
-    { seen: ['a', 'handover', 'c'], hasStream: false, hasEnded: false },
-    { seen: ['b'], hasStream: true, hasEnded: false },
-    { seen: ['c'], hasStream: true, hasEnded: false },
-  ]);
+  expect(await openTab('ann', 'a')).toEqual({ seen: ['a', 'handover', 'c'], hasStream: false, hasEnded: false });
+  expect(await openTab('bob', 'b')).toEqual({ seen: ['b'], hasStream: true, hasEnded: false });
+  expect(await openTab('ann', 'c')).toEqual({ seen: ['c'], hasStream: true, hasEnded: false });
 });
 
 it('stops following a frozen tab', async () => {

@@ -54,7 +54,8 @@ export function compareWithFramework(title: string, suite: PlantedSuite): void {
   describe(title, () => {
     it.each(WORKERS)('has the same verdicts with %s workers', { timeout: 2 * TIMEOUT_MS }, async (workers) => {
       const expected = await (alone ??= runAlone());
-      const [folder, { path: results }] = [await freshProject(), await projectFolder({})];
+      const folder = await freshProject();
+      const { path: results } = await projectFolder({});
       const place = placeWorkers(Object.keys(suite.env ?? {}));
       const own = ['-C', folder, '--no-history', '--workers', workers, '--results', join(results, 'out')];
       const args = ['test', ...own, ...place.flags, ...flags, '--', ...command];

@@ -166,7 +166,8 @@ describe('a cluster whose bucket fails', needs('s3', 'bazel', 'containers', 'sko
     'fails no job while the server is %s for two minutes during pipelines and builds',
     TEST,
     async (condition) => {
-      const [cached, waiting] = [`${condition}_cached`, `${condition}_waiting`];
+      const cached = `${condition}_cached`;
+      const waiting = `${condition}_waiting`;
       await writePackage(cached, () => newText(20_000));
       await writePackage(waiting, uploadedText);
       await build(cached);

@@ -98,7 +98,8 @@ describe('a member of three', () => {
   const cluster = useCluster({ size: 3 });
 
   it('stops when its state is damaged while it runs, stays down, and rejoins', async () => {
-    const [witness, victim] = [cluster().node(0), cluster().node(1)];
+    const witness = cluster().node(0);
+    const victim = cluster().node(1);
     const id = await storeJob(cluster(), victim);
     await flipInTable(join(victim.dataDir, 'state/state-1'), TEXT);
     expect((await victim.ended()).code).toBe(1);

@@ -48,10 +48,12 @@ describe('docker', needs('docker'), () => {
     const { id = '', layers = [] } = (await engine.inspect(name)) ?? {};
     expect(layers.map((path) => readdirSync(path))).toEqual([expect.arrayContaining(['file'])]);
     const version = await engine.version();
-    expect([version, await engine.version()]).toEqual([expect.any(String), version]);
+    expect(version).toEqual(expect.any(String));
+    expect(await engine.version()).toEqual(version);
     await docker(['tag', name, 'mine']);
     expect(await engine.version()).not.toBe(version);
     await engine.remove(id, [name]);
-    expect([await engine.inspect(name), (await engine.inspect('mine'))?.id]).toEqual([null, id]);
+    expect(await engine.inspect(name)).toBeNull();
+    expect((await engine.inspect('mine'))?.id).toEqual(id);
   });
 });

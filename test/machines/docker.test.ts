@@ -59,7 +59,8 @@ async function expectThreeHealthyVoters(): Promise<void> {
 beforeAll(async () => {
   const temp = await makeTempFolder('docker');
   try {
-    const [archive, started] = [buildImage(BUILT_IMAGE, temp.path), VirtualMachine.start('trixie', PACKAGES)];
+    const archive = buildImage(BUILT_IMAGE, temp.path);
+    const started = VirtualMachine.start('trixie', PACKAGES);
     await Promise.allSettled([archive, started]);
     machine = await started;
     await machine.copyIn(await archive, 'image.tar');

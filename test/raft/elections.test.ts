@@ -60,10 +60,8 @@ describe('elections (paper §5.2)', () => {
     cluster.tick('b', 10);
     const requests = cluster.intercept((message) => message.kind === 'requestVote');
     for (const message of requests) {
-      const [left, right] = [
-        ['a', 'c'],
-        ['b', 'd'],
-      ] as const;
+      const left = ['a', 'c'] as const;
+      const right = ['b', 'd'] as const;
       const sameSide = [left, right].some(
         (side) => side.some((id) => id === message.from) && side.some((id) => id === message.to),
       );

@@ -75,7 +75,8 @@ export function makeCertificate(folder: string, options: CertificateOptions = {}
     sequence(content, ECDSA_WITH_SHA256, der(0x03, Buffer.of(0), signature)),
   ).toString();
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' });
-  const [certificateFile, keyFile] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
+  const certificateFile = join(folder, 'cert.pem');
+  const keyFile = join(folder, 'key.pem');
   writeFileSync(`${certificateFile}.new`, certificate);
   writeFileSync(`${keyFile}.new`, key, { mode: 0o600 });
   for (const file of [certificateFile, keyFile]) renameSync(`${file}.new`, file);

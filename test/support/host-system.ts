@@ -25,7 +25,8 @@ export function copyCompiler(root: string): void {
     symlinkSync(`usr/${name}`, join(root, name));
   }
   mkdirSync(join(root, 'tmp'));
-  const [source, program] = [join(root, 'tmp/small.cc'), join(root, 'tmp/small')];
+  const source = join(root, 'tmp/small.cc');
+  const program = join(root, 'tmp/small');
   writeFileSync(source, '#include <cstdio>\nint main() { std::puts(""); }\n');
   const gcc = (...args: string[]) => execFileSync('gcc', args, { encoding: 'utf8' }).trim();
   const headers = gcc('-M', '-O2', '-D_FORTIFY_SOURCE=1', source).match(/\/[^\s:]+/g) ?? [];

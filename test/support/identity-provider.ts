@@ -98,7 +98,8 @@ async function browse(start: string, user: string): Promise<string> {
     for (const [pair = ''] of response.headers.getSetCookie().map((line) => line.split(';'))) {
       cookies.set(pair.slice(0, pair.indexOf('=')), pair);
     }
-    const [page, location] = [await response.text(), response.headers.get('location')];
+    const page = await response.text();
+    const location = response.headers.get('location');
     if (location === null) return page;
     url = new URL(location, url);
   }

@@ -42,7 +42,8 @@ describe('scripts/test', () => {
         await new Promise(setImmediate);
       });`;
     const { hasPassed, output, summary } = await run(TESTS, { 'a.test.js': source, 'b.test.js': 'throw { code: 7 };' });
-    expect([hasPassed, summary]).toEqual([false, '1 passed, 4 failed']);
+    expect(hasPassed).toBe(false);
+    expect(summary).toBe('1 passed, 4 failed');
     expect(output).toMatch(
       /a\.test\.js: a cluster: a hook failed\n +Error: no start.*last words.*caused by:\s+Error: port in/s,
     );
@@ -73,7 +74,8 @@ describe('scripts/test', () => {
 
   it('shows the output of a command only if it fails', async () => {
     const { hasPassed, output, summary, path } = await run({ good: 'echo quiet', bad: 'echo reason; exit 3' });
-    expect([hasPassed, summary]).toEqual([false, '1 passed, 1 failed']);
+    expect(hasPassed).toBe(false);
+    expect(summary).toBe('1 passed, 1 failed');
     expect(output).toContain('FAILED bad: it ended with 3\n    reason\n  repeat: scripts/test bad\n');
     expect(output).not.toContain('quiet');
     expect(readFileSync(join(path, 'good.log'), 'utf8')).toBe('quiet\n');

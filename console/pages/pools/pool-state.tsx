@@ -25,7 +25,8 @@ export function describeMachine({ settings: { machine } }: PoolView): string {
 export function describeActivity(pool: PoolView): string {
   const { state, manager, problem, mismatch, settings, machines } = pool;
   const { min = 0, max, driver, idleTime } = settings;
-  const [coming, going] = [machines.requested + machines.starting, machines.draining + machines.stopping];
+  const coming = machines.requested + machines.starting;
+  const going = machines.draining + machines.stopping;
   if (state === 'deleting')
     return `Being deleted: it waits for ${formatQuantity(countMachines(pool), 'machine')} to finish and stop.`;
   if (state === 'paused') return 'Paused: it starts no machines until it is resumed.';

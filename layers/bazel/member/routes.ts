@@ -122,7 +122,8 @@ async function* harmlessEvents(stored: AsyncIterable<Uint8Array>): AsyncGenerato
     bytesInTurn += event.length + 1;
     if (bytesInTurn < BYTES_PER_TURN) continue;
     yield writer.finish();
-    [writer, bytesInTurn] = [new BinaryWriter(), 0];
+    writer = new BinaryWriter();
+    bytesInTurn = 0;
     await nextTurn();
   }
   if (bytesInTurn > 0) yield writer.finish();
@@ -150,7 +151,8 @@ export async function resultsPage(
   const harmless = filtered === true ? (event: Uint8Array): Uint8Array => event : harmlessEvent([]);
   const from = Number(query.cursor ?? 0);
   const items: BuildResult[] = [];
-  let [end, characters] = [0, 0];
+  let end = 0;
+  let characters = 0;
   for (const { blob, bytes } of events.packs) {
     const start = end;
     end += bytes;

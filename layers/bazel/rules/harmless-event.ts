@@ -127,7 +127,8 @@ export function harmlessEvent(allowed: readonly string[]): Copy {
 
 /** The message `Option` has the name and the value apart (2, 3) and as they were written (1), and then its tags. */
 function option(content: Uint8Array, allowed: readonly string[]): Uint8Array | null {
-  const [name, given] = [textIn(content, 2), textIn(content, 3)];
+  const name = textIn(content, 2);
+  const given = textIn(content, 3);
   const value = harmlessValue(name, given, allowed);
   if (value === null) return null;
   const combined = (written: string) =>

@@ -27,7 +27,8 @@ export async function readProjectSettings(
   stored: Stored,
 ): Promise<ProjectSettings> {
   const { directory = '.', file, ref, mergeRequest, changed, secret: secrets, project = stored?.project } = options;
-  const [variables, inputs] = [parseVariables(options.variable), parsePairs('--input', options.input)];
+  const variables = parseVariables(options.variable);
+  const inputs = parsePairs('--input', options.input);
   const sources = await readSourceSettings(context, options, stored);
   const storedVariables = stored === null ? [] : variablesOfSettings(stored);
   return {

@@ -93,7 +93,8 @@ export class PipelineController {
   /** Null: the stored one is the same. */
   summary(): NotePipelineCommand | null {
     if (this.#latest === null) return null;
-    const [command, stored] = [this.#noteOf({ ...this.#latest, status: 'running' }), this.#stored()];
+    const command = this.#noteOf({ ...this.#latest, status: 'running' });
+    const stored = this.#stored();
     const keys = Object.keys({ ...command.counts, ...stored.counts }) as (keyof Pipeline['counts'])[];
     const isSame =
       command.problem === stored.problem && keys.every((key) => command.counts[key] === stored.counts[key]);
@@ -139,7 +140,8 @@ export class PipelineController {
 
   async #runIn(calls: ThreadCalls, signal: AbortSignal): Promise<Progress> {
     const { id: pipeline, project, owner, job } = this.pipeline;
-    const [{ tokens }, observes] = [this.#dependencies, this.#observes];
+    const { tokens } = this.#dependencies;
+    const observes = this.#observes;
     using registered = this.#dependencies.register(this);
     using lent = observes === undefined ? tokens.lend(owner) : tokens.lendReader(project);
     const task = { calls, number: registered.number, end: new AbortController() };

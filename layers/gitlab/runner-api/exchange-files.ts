@@ -144,7 +144,8 @@ async function unpackOutputs(
   folder: string,
   limit: UnzipLimit,
 ): Promise<{ readonly work: string; readonly outputs: string }> {
-  const [work, outputs] = [join(folder, 'work'), join(folder, 'outputs')];
+  const work = join(folder, 'work');
+  const outputs = join(folder, 'outputs');
   await mkdir(work);
   let roots: Promise<readonly string[]> | null = null;
   await unzip(archive, work, limit, async (target) => {

@@ -127,7 +127,8 @@ function refuseGrowth(
   after: PipelineSettings,
 ): Refusal | null {
   const { project } = after;
-  const [had, has] = [secretsOfSettings(before), secretsOfSettings(after)];
+  const had = secretsOfSettings(before);
+  const has = secretsOfSettings(after);
   const taken = has.find((name) => !had.includes(name) && state.secrets.has(secretKey({ project, name })));
   if (taken !== undefined) return refuse('conflict', `the project ${project} has a secret ${taken}: delete it first`);
   const secrets = has.length - had.length;

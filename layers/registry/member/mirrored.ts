@@ -53,7 +53,8 @@ async function blobAnswer(
   request: RegistryRequest,
 ): Promise<Answer | null> {
   const { mirror } = context;
-  const [name, holder] = [parseName(digest), shareHolder(request.identity)];
+  const name = parseName(digest);
+  const holder = shareHolder(request.identity);
   const arrival = await mirror.beginFetch(repository, name, holder);
   if (arrival === null) return await contentAnswer(context, digest, {}, request);
   const { size } = arrival;

@@ -99,7 +99,8 @@ async function overrideMarathonfile({ env }: CommandContext, options: TestOption
     file === undefined
       ? { strategies: {} }
       : await (await import('../run/marathon/read-marathonfile.ts')).readMarathonfile(file, { env, now: Date.now() });
-  const [isWanted, isExcluded] = [matcherOf('--filter', filter), matcherOf('--exclude', exclude)];
+  const isWanted = matcherOf('--filter', filter);
+  const isExcluded = matcherOf('--exclude', exclude);
   return {
     outputTimeoutMs: LIMITS.testSilenceMs,
     ...read,

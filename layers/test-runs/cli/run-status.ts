@@ -130,10 +130,12 @@ export class RunStatus {
 
   #record(pool: string, test: Test, cases: readonly CaseResult[]): void {
     if (!this.#pools.has(pool)) this.#addPool(pool);
-    const [key, part] = [keyOf(pool, test.id), this.#partOf(pool, test)];
+    const key = keyOf(pool, test.id);
+    const part = this.#partOf(pool, test);
     const isExplained = cases.some(({ status, isSummary }) => status === 'failed' && !isSummary);
     const counted = cases.filter(({ isSummary }) => !(isSummary && isExplained));
-    const [previous, statuses] = [this.#results.get(key), counted.map(({ status }) => status)];
+    const previous = this.#results.get(key);
+    const statuses = counted.map(({ status }) => status);
     this.#results.set(key, statuses);
     for (const status of previous ?? []) this.#counts[status] -= 1;
     for (const status of statuses) this.#counts[status] += 1;

@@ -240,7 +240,8 @@ export class TerminalReport implements Disposable {
   }
 
   #finish({ report, page }: Event<'finished'>): void {
-    const [{ print, stdout }, { repeat, linkTo }] = [this.#context, this.#options];
+    const { print, stdout } = this.#context;
+    const { repeat, linkTo } = this.#options;
     this.stopProgress();
     for (const live of this.#outputs.values()) this.#print(stdout, live?.end() ?? []);
     this.#showErrorsOutsideOfTests(report);

@@ -228,7 +228,8 @@ async function execute(
   signal: AbortSignal,
 ): Promise<Executed> {
   const { dependencies, settings, framework, suite, branch } = run;
-  const [startedAt, began] = [new Date().toISOString(), performance.now()];
+  const startedAt = new Date().toISOString();
+  const began = performance.now();
   const now = (): number => Math.round(performance.now() - began);
   const project = projectRequestOf(run, signal);
   const files = settings.android ? findNamedFiles(project) : await findProjectFiles(project);

@@ -47,7 +47,8 @@ export async function readFromCluster(
       stack.defer(() => reader.close());
       for (const name of left) {
         await take(name, await readNext(reader, name));
-        [done, retries] = [done + 1, 0];
+        done += 1;
+        retries = 0;
       }
       await reader.read();
     } catch (error) {

@@ -68,7 +68,9 @@ export class PackWriter {
     this.#writing = this.#write(index, this.#buffer.subarray(0, this.#filled));
     // The next call throws the error.
     this.#writing.catch(() => undefined);
-    [this.#blobs, this.#buffer, this.#filled] = [new Map(), null, 0];
+    this.#blobs = new Map();
+    this.#buffer = null;
+    this.#filled = 0;
   }
 
   async #write({ id, bytes }: ReturnType<typeof encodeIndex>, content: Parameters<Target['put']>[1]): Promise<void> {

@@ -64,7 +64,8 @@ export async function unarchivedLogs(file: AsyncGenerator<Uint8Array, void>): Pr
       if (table === 'log') archived.add(key);
       if (table !== 'job' || value === null) continue;
       for (const { attempt, endedAt } of value.past.filter(wroteLog)) {
-        const [own, copied] = [logKey(value.id, attempt), copiedLogKey(value.id, attempt)];
+        const own = logKey(value.id, attempt);
+        const copied = copiedLogKey(value.id, attempt);
         if (!archived.has(own) && !archived.has(copied)) unarchived.set(own, endedAt);
       }
     }

@@ -23,7 +23,10 @@ export class BlobBatch<Item> {
     const { batchBlobs, batchBytes } = this.#limits;
     const isFull = this.items.length === batchBlobs || (this.#bytes + size > batchBytes && this.items.length > 0);
     const full = isFull ? this.items : null;
-    if (isFull) [this.items, this.#bytes] = [[], 0];
+    if (isFull) {
+      this.items = [];
+      this.#bytes = 0;
+    }
     this.items.push(item);
     this.#bytes += size;
     return full;

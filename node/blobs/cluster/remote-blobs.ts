@@ -102,7 +102,8 @@ export class RemoteBlobs {
    */
   async #searchAgain(name: BlobName, range: ByteRange): Promise<Found | null> {
     const { local, peers, holders, bucket, onLeaving } = this.#dependencies;
-    const [view, asked] = [holders.view(), holders.reachable()];
+    const view = holders.view();
+    const asked = holders.reachable();
     const answers = await Promise.all(asked.map((id) => peers.report(id, view, [name]).catch(() => null)));
     for (const id of asked.filter((_, at) => answers[at]?.leaving)) onLeaving(id);
     const having = asked.filter((_, at) => answers[at]?.found[0] === 'here');

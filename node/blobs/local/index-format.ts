@@ -154,7 +154,8 @@ export function readRow(value: Uint8Array): BlobRow {
   if (place < PLACES.file || place > PLACES.pack || bytes.length !== (isPacked ? PACKED_ROW_BYTES : ROW_BYTES)) {
     throw new Fault('corrupt', 'a row of the blob index cannot be read');
   }
-  const [size, lastUse] = [readU64(bytes, 1), readU64(bytes, 9)];
+  const size = readU64(bytes, 1);
+  const lastUse = readU64(bytes, 9);
   if (!isPacked) return { size, lastUse, inline: place === PLACES.inline };
   const packed = {
     pack: bytes.readUIntBE(ROW_BYTES, PACK_ID_BYTES),

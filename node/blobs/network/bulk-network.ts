@@ -152,7 +152,8 @@ export class BulkNetwork {
     const both = AbortSignal.any([signal, stalled.signal]);
     const watch = (): NodeJS.Timeout =>
       setTimeout(() => stalled.abort(new Fault('timedOut', 'the member stopped sending')), stallMs);
-    let [timer, since] = [watch(), performance.now()];
+    let timer = watch();
+    let since = performance.now();
     try {
       const connection = await this.#dial(to, both);
       const chunks = readBytes(

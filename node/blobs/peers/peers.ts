@@ -164,7 +164,8 @@ export class Peers {
     requestFor: (some: readonly Name[]) => Parameters<typeof BULK.encode>[0],
   ): Promise<Held> {
     const found: Holding[] = [];
-    let [leaving, nearlyFull] = [false, false];
+    let leaving = false;
+    let nearlyFull = false;
     for (let from = 0; from < names.length; from += NAMES_MAX) {
       const some = names.slice(from, from + NAMES_MAX);
       const answer = await this.#holdings(at, BULK.encode(requestFor(some)));
@@ -197,7 +198,8 @@ export class Peers {
   async giveMany(at: NodeId, blobs: readonly HeldBlob[], options: BatchOptions): Promise<void> {
     if (this.#mayBatch) {
       const { acknowledge = 'durable' } = options;
-      const [names, bytes] = [blobs.map(({ name }) => formatName(name)), blobs.map((blob) => blob.bytes)];
+      const names = blobs.map(({ name }) => formatName(name));
+      const bytes = blobs.map((blob) => blob.bytes);
       const request = SHORT.encode({ kind: 'giveMany', names, bytes, ...keepingOf(options), acknowledge });
       if ((await this.#network.request(at, request, this.#stallMs).catch(nullIfTooShort)) !== null) return;
     }

@@ -126,9 +126,11 @@ export class InputFiles {
   ): Promise<void> {
     if (this.hasRoom(most, sharing)) return;
     const seen = new Set<string>();
-    let [missing, cached] = [0, 0];
+    let missing = 0;
+    let cached = 0;
     for await (const file of files) {
-      const [name, { size }] = [cacheFileName(file), file.digest];
+      const name = cacheFileName(file);
+      const { size } = file.digest;
       if (sharing !== 'shared') missing += size;
       if (seen.has(name)) continue;
       seen.add(name);
@@ -200,7 +202,8 @@ export class InputFiles {
     if (sharing !== 'shared') return await this.#writer.create(files.map(withBytes), sharing, signal);
     const fresh = new Map<string, PlacedFile>();
     const repeated: PlacedFile[] = [];
-    let [linked, last] = [0, ''];
+    let linked = 0;
+    let last = '';
     for (const file of files) {
       signal.throwIfAborted();
       const name = cacheFileName(file);

@@ -51,7 +51,8 @@ export async function materialise(
 ): Promise<void> {
   const folders = new TreeFolders((name) => source.read(name), DECODED_FOLDERS);
   await readLevels(parts, { decoded: folders, source }, signal);
-  let [entries, bytes] = [0, 0];
+  let entries = 0;
+  let bytes = 0;
   for (const { root } of parts) {
     const size = await measureTree(root, folders);
     expectWithin('treeEntries', (entries += size.entries));

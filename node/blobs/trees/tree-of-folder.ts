@@ -174,7 +174,8 @@ function readInto(room: Uint8Array, path: string, check: (file: number) => void)
   const file = openSync(path, READ_ONLY);
   try {
     check(file);
-    let [length, read] = [0, 0];
+    let length = 0;
+    let read = 0;
     // A read that stops at the expected size, short of what was asked for, has reached the end.
     do length += read = readSync(file, room, length, room.length - length, null);
     while (read > 0 && length < room.length - 1);

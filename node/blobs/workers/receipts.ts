@@ -28,7 +28,10 @@ export async function putForWorker(
   blobs: Pick<ClusterStore, 'put' | 'putMany'>,
   { key, maxBytes, root, ...options }: WorkerPut,
 ): Promise<Receipt> {
-  let [receipt, addedBytes, announced, count] = [NO_RECEIPT, 0, 0, 0];
+  let receipt = NO_RECEIPT;
+  let addedBytes = 0;
+  let announced = 0;
+  let count = 0;
   const confirm = (digest: Digest, stored: Stored | undefined): void => {
     receipt = combineReceipts(receipt, macOf(key, formatDigest(digest)));
     if (stored?.existed !== true) addedBytes += digest.size + BLOB_COST_BYTES;
@@ -83,7 +86,8 @@ export async function checkTree(
   const digestsIn = async (tree: BlobName): Promise<ReadonlySet<string>> => {
     await measureTree(tree, folders);
     const top = { ...tree, size: (await blobs.readFolder(tree)).length };
-    const [all, left] = [new Set<string>(), new Map([[top.hash, top]])];
+    const all = new Set<string>();
+    const left = new Map([[top.hash, top]]);
     for (const folder of left.values()) {
       const { files, directories } = await folders.get(folder);
       for (const { digest } of [{ digest: folder }, ...files]) all.add(formatDigest(digest));
@@ -92,7 +96,8 @@ export async function checkTree(
     return all;
   };
   const known = stored === null ? new Set<string>() : await digestsIn(stored);
-  let [expected, count] = [NO_RECEIPT, 0];
+  let expected = NO_RECEIPT;
+  let count = 0;
   for (const digest of (await digestsIn(root)).difference(known)) {
     expected = combineReceipts(expected, macOf(key, digest));
     if ((count += 1) % MACS_PER_TURN === 0) await nextTurn();

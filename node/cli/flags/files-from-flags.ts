@@ -53,7 +53,8 @@ export function withFiles(spec: Partial<JobSpec>, { dependsOn = [], ...files }: 
 /** `KEY:PATH`. The key may contain colons, too. @throws UsageError */
 function cacheOf(text: string): { key: string; path: string } {
   const at = text.lastIndexOf(':');
-  const [key, path] = [text.slice(0, Math.max(at, 0)), text.slice(at + 1)];
+  const key = text.slice(0, Math.max(at, 0));
+  const path = text.slice(at + 1);
   if (key === '' || path === '')
     throw new UsageError(`--cache must be KEY:PATH, such as deps:node_modules, not ${text}`);
   return { key, path };

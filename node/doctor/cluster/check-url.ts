@@ -132,7 +132,8 @@ function refusalFinding(url: string, { status, body }: Answer): Finding {
 /** The node read its clock between `sentAt` and now, so a slow answer is not taken for a wrong clock. */
 function clockFindings(url: string, date: number, sentAt: number): readonly Finding[] {
   if (Number.isNaN(date)) return [];
-  const [ahead, behind] = [date - Date.now(), sentAt - (date + DATE_STEP_MS)];
+  const ahead = date - Date.now();
+  const behind = sentAt - (date + DATE_STEP_MS);
   const difference = Math.max(ahead, behind);
   if (difference < CLOCK_WRONG_FROM_MS) return [];
   const detail = `the clock of ${url} is ${formatDuration(difference)} ${ahead > 0 ? 'ahead of' : 'behind'} this machine's`;

@@ -67,7 +67,8 @@ export async function checkUsedAddresses(config: Addresses): Promise<readonly Fi
   if (file === null) return [skipped('address', 'the node is still starting')];
   using listeners = new DisposableStack();
   const tries = (['http', 'p2p', 'grpc'] as const).flatMap((service) => {
-    const [used, wanted] = [parseAddress(file[service] ?? ''), config[service]];
+    const used = parseAddress(file[service] ?? '');
+    const wanted = config[service];
     if (used === null) return [];
     const current = checkListener(service, used, config.dataDir);
     // The node may occupy that port at the new host too, so then only the host is tried.

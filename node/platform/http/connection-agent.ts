@@ -72,7 +72,8 @@ async function openConnection(target: Address, options: ConnectionOptions): Prom
 
 async function connectToProxy(url: URL, deadline: AbortSignal): Promise<Socket> {
   const isSecure = url.protocol === 'https:';
-  const [host, port] = [hostOf(url), Number(url.port || (isSecure ? 443 : 80))];
+  const host = hostOf(url);
+  const port = Number(url.port || (isSecure ? 443 : 80));
   const socket = await waitFor(connect({ host, port, noDelay: true }), 'connect', deadline);
   return isSecure ? await startTls(socket, host, {}, deadline) : socket;
 }

@@ -130,7 +130,8 @@ export function beginCodeFlow(
   { scope }: OAuthClient,
   { redirectUri, state }: Pick<PendingLogin, 'redirectUri' | 'state'>,
 ): { readonly request: Form; readonly pending: PendingLogin } {
-  const [nonce, { challenge, verifier }] = [randomText(), createProofKey()];
+  const nonce = randomText();
+  const { challenge, verifier } = createProofKey();
   return {
     request: { redirect_uri: redirectUri, response_type: 'code', scope, state, nonce, ...challenge },
     pending: { redirectUri, state, nonce, verifier },

@@ -121,7 +121,8 @@ export class S3Target implements Target {
     const next = { 'key-marker': 'NextKeyMarker', 'upload-id-marker': 'NextUploadIdMarker' };
     const uploads = this.#pages({ root: 'ListMultipartUploadsResult', item: 'Upload', query, next });
     for (const upload of await Array.fromAsync(uploads)) {
-      const [key, uploadId] = [this.#field(upload, 'Key'), this.#field(upload, 'UploadId')];
+      const key = this.#field(upload, 'Key');
+      const uploadId = this.#field(upload, 'UploadId');
       if (!key.startsWith(query.prefix) || !names.test(key.slice(query.prefix.length))) continue;
       const request = { method: 'DELETE', key, query: { uploadId }, signal: this.#options.signal } as const;
       await this.#change(request).catch(ignore('NoSuchUpload'));
@@ -205,12 +206,14 @@ export class S3Target implements Target {
     first: HttpAnswer | 'empty',
   ): AsyncGenerator<Uint8Array, void> {
     const { signal } = this.#options;
-    let [done, retries] = [0, 0];
+    let done = 0;
+    let retries = 0;
     for (let answer = first; answer !== 'empty';) {
       try {
         for await (const chunk of answer.body(Infinity)) {
           if (chunk.length > length - done) return void (yield chunk.subarray(0, length - done));
-          [done, retries] = [done + chunk.length, 0];
+          done += chunk.length;
+          retries = 0;
           yield chunk;
         }
         return;

@@ -68,7 +68,8 @@ export function returnMemoryWhenIdle(): void {
 
 /** @returns a function to call at every interval. It takes at most one step, and starts no collection during work */
 export function createIdleCheck(memory: ThreadMemory): () => void {
-  let [busyMs, settledBytes] = [memory.busyMs(), 0];
+  let busyMs = memory.busyMs();
+  let settledBytes = 0;
   const release = (): void => {
     memory.freeBuffers();
     if (memory.objectBytes() <= OBJECT_BYTES_MAX) memory.shrinkHeap();

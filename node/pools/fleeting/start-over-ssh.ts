@@ -66,7 +66,8 @@ export async function startOverSsh(target: SshTarget, request: MachineRequest, s
 
 /** The braces keep a script that was cut off from running. `printf` is built in, so no process shows the token. */
 function scriptOf(request: MachineRequest, program: readonly string[]): string {
-  const [name, quorate] = [quote(request.name), quote(program[0] ?? '')];
+  const name = quote(request.name);
+  const quorate = quote(program[0] ?? '');
   const worker = workerScript(request, { program, variables: { others: 'image' }, dataFolder: 'data' });
   return `{
 set -e

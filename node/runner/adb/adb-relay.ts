@@ -132,7 +132,8 @@ export function openAdbRelay(
 }
 
 function toAndroidDevice({ env, hardware }: Device): AndroidDevice {
-  const [serial, server] = [env['ANDROID_SERIAL'] ?? '', adbServerOf(env)];
+  const serial = env['ANDROID_SERIAL'] ?? '';
+  const server = adbServerOf(env);
   return { serial, server, hardware: hardware ?? `${serial}@${server}` };
 }
 

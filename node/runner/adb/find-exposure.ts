@@ -65,7 +65,8 @@ async function runsBesidePort(port: number, program: RegExp, suits: (command: st
   // Unlike the arguments of a process, its name never waits for its memory, so reading all names is quick.
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name) && program.test(nameOf(name)))) {
     if (!suits((await readOfProcess(pid, 'cmdline')).replaceAll('\0', ' '))) continue;
-    const [ours, theirs] = [await listenersOf('self', port), await listenersOf(pid, port)];
+    const ours = await listenersOf('self', port);
+    const theirs = await listenersOf(pid, port);
     if (theirs.some(({ inode }) => inode === ours[0]?.inode)) return true;
   }
   return false;

@@ -191,7 +191,8 @@ export class DiskWatch {
 }
 
 function describeFault(space: Space): string {
-  const [free, needed] = [amountOf(space, Math.max(0, space.free)), amountOf(space, space.needed)];
+  const free = amountOf(space, Math.max(0, space.free));
+  const needed = amountOf(space, space.needed);
   return `the disk of this machine is nearly full, and not because of its running jobs: ${free} are free, and it needs ${needed}`;
 }
 

@@ -144,7 +144,8 @@ export class ControlGroup {
     const enter = [...this.#entered, ...this.#later, ...others].map((hierarchy) => {
       if (!this.#created.includes(hierarchy)) this.#create(hierarchy);
       // runc would try to manage a group that has the name of a container.
-      const [outer, inner] = [this.#in(hierarchy), `${this.#in(hierarchy)}/of-${name}`];
+      const outer = this.#in(hierarchy);
+      const inner = `${this.#in(hierarchy)}/of-${name}`;
       this.#files.create(inner);
       if (version.version === 1) for (const folder of [outer, inner]) copyCpuSet(this.#files, hierarchy.own, folder);
       return `${inner}/cgroup.procs`;

@@ -86,7 +86,8 @@ export class MessageReader {
     if (this.#state === 'stopped') throw new CallStatus(status.CANCELLED, 'cancelled');
     if (this.#buffered < length) throw new CallStatus(status.INTERNAL, 'the request ends within a message');
     const bytes = Buffer.allocUnsafe(length);
-    let [at, used] = [0, 0];
+    let at = 0;
+    let used = 0;
     for (const chunk of this.#chunks) {
       const copied = chunk.copy(bytes, at);
       at += copied;

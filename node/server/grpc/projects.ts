@@ -23,7 +23,8 @@ export function limitToProjects(
   const { service, scopes, projects = {}, handlers } = registration;
   const limited = service.methods.map((method) => {
     const { localName, methodKind } = method;
-    const [scope, rule] = [scopes[localName], projects[localName] as AnyRule | undefined];
+    const scope = scopes[localName];
+    const rule = projects[localName] as AnyRule | undefined;
     const handler = handlers[localName] as unknown as AnyHandler;
     if (scope === undefined || rule === undefined) return [localName, handler] as const;
     const check: Check = (request, { identity }) => checkRequest(core, { identity, scope, rule }, request);

@@ -71,7 +71,8 @@ export class PoolManagers {
     const decision = decide(buildPoolInput(state, this.#dependencies.now(), this.#history));
     const machines = Map.groupBy(state.machines.values(), ({ pool }) => pool);
     for (const [name, manager] of this.#managers) {
-      const [pool, part] = [state.pools.get(name), decision.pools.get(name)];
+      const pool = state.pools.get(name);
+      const part = decision.pools.get(name);
       if (pool !== undefined && part !== undefined) void manager.round(pool, machines.get(name) ?? [], part);
     }
     const ended = performance.now();

@@ -94,7 +94,8 @@ async function settleAttempts(store: StateStore, lost: LostContent) {
     for (const attempt of job.past) past.push(await settle(job, attempt));
     if (past.some((attempt, at) => attempt !== job.past[at])) {
       records.push({ table: 'job', key: job.id, value: { ...job, past } });
-      const [before, after] = [storedBy(job.past), storedBy(past)];
+      const before = storedBy(job.past);
+      const after = storedBy(past);
       const freed = { files: before.files - after.files, logs: before.logs - after.logs };
       total.freed.set(job.plan.project, plus(total.freed.get(job.plan.project) ?? NOTHING_STORED, freed));
     }

@@ -143,13 +143,17 @@ export function keyHolders({ state, consensus }: Pick<Replica, 'state' | 'consen
 
 /** Encrypts with the current key everything in the state that another key of the ring can read. @throws as `propose` */
 async function resealAll(replica: Pick<Replica, 'state' | 'propose'>, keys: ClusterKeys): Promise<void> {
-  const [sealer, signingKeys] = [new SecretSealer(keys), new SigningKeys(keys)];
+  const sealer = new SecretSealer(keys);
+  const signingKeys = new SigningKeys(keys);
   let commands: ResealCommand[] = [];
-  let [count, length] = [0, 0];
+  let count = 0;
+  let length = 0;
   const flush = async (): Promise<void> => {
     if (commands.length > 0) throwIfRefused(await replica.propose(SYSTEM, commands));
     else await setImmediate();
-    [commands, count, length] = [[], 0, 0];
+    commands = [];
+    count = 0;
+    length = 0;
   };
   // A copy, because the state changes meanwhile.
   const texts = [...sealedTexts(replica.state)];

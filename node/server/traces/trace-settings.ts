@@ -115,7 +115,8 @@ function headersOf(variables: Variables, name: string): Collector['headers'] {
 }
 
 function clientCertificateOf(variables: Variables, certName: string, keyName: string): Collector['clientCertificate'] {
-  const [cert, key] = [fileOf(variables, certName), fileOf(variables, keyName)];
+  const cert = fileOf(variables, certName);
+  const key = fileOf(variables, keyName);
   if (cert === undefined && key === undefined) return undefined;
   if (cert === undefined || key === undefined) refuse(certName, `and ${keyName} must be set together`);
   try {

@@ -19,7 +19,8 @@ export const REASONS = {
 export function reasonsOf({ spec, plan }: Pick<LiveJob, 'spec' | 'plan'>): readonly string[] {
   const { inputs: { rootDigest, outputsOf = [] } = {}, caches = [] } = spec;
   const images = wantedBy(spec).flatMap(({ name, credentials }) => {
-    const [pushed, mirrored] = [clusterImage(name), mirroredImage(fullName(name))];
+    const pushed = clusterImage(name);
+    const mirrored = mirroredImage(fullName(name));
     return [
       ...(pushed === null ? [] : [REASONS.pushed(pushed.repository.name, pushed.reference)]),
       ...(credentials === undefined ? [REASONS.mirrored(mirrored.repository, mirrored.reference)] : []),
@@ -86,6 +87,7 @@ export class FileMacs {
 }
 
 function isSame(given: string, expected: string): boolean {
-  const [one, other] = [Buffer.from(given), Buffer.from(expected)];
+  const one = Buffer.from(given);
+  const other = Buffer.from(expected);
   return one.length === other.length && timingSafeEqual(one, other);
 }

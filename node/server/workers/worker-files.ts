@@ -99,7 +99,8 @@ export class WorkerFiles {
     const { blobs } = this.#dependencies;
     const { job, added, limit, put } = await this.#termsOf(worker, owner);
     const terms = { ...put, maxBytes: limit - added.bytes, root: root === undefined ? undefined : parseFileName(root) };
-    let [arrived, charged] = [0, 0];
+    let arrived = 0;
+    let charged = 0;
     // Concurrent requests count while they are in progress.
     const count = (bytes: Uint8Array): Uint8Array => {
       arrived += bytes.length;

@@ -73,7 +73,8 @@ export function processChannel(stream: Duplex, machine: 'member' | 'worker' = 'm
     },
     async *messages() {
       const decoder = createFrameDecoder<FromMachine>();
-      let [isResumable, hasExited] = [false, false];
+      let isResumable = false;
+      let hasExited = false;
       try {
         for await (const chunk of stream as AsyncIterable<Buffer>) {
           for (const decoded of decoder.push(chunk)) {

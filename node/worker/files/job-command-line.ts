@@ -11,7 +11,8 @@ import { readTool } from '../../platform/run-tool.ts';
 const BUILDS = 'quorate';
 const BUILD_DIGITS = 16;
 const BUNDLE_TIMEOUT_MS = 120_000;
-const [READABLE, EXECUTABLE] = [0o644, 0o755];
+const READABLE = 0o644;
+const EXECUTABLE = 0o755;
 /** Jobs need no console. In a bundle, `node_modules` has only Node's cache of compiled code. */
 const LEFT_OUT: ReadonlySet<string> = new Set(['console.json', 'node_modules']);
 const WITH_CONTENTS = { recursive: true, force: true } as const;

@@ -69,7 +69,9 @@ export function* laneLoads(state: ClusterState): Generator<LaneLoad> {
 export function toLoadView(state: ClusterState, rights: Rights): LoadView {
   const sees = (project: string): boolean => allowsIn(rights, 'jobs:read', project);
   const paused = new Map<string, number>();
-  let [running, queued, cpuMilli] = [0, 0, 0];
+  let running = 0;
+  let queued = 0;
+  let cpuMilli = 0;
   for (const lane of laneLoads(state).filter(({ project }) => sees(project))) {
     running += lane.running;
     queued += lane.queued;

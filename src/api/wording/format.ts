@@ -3,7 +3,10 @@ import { quote } from '../../base/text.ts';
 // How the console, the command line and reports show values. Scripts read these texts from the command line.
 
 const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const;
-const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
+const SECOND = 1000;
+const MINUTE = 60_000;
+const HOUR = 3_600_000;
+const DAY = 86_400_000;
 
 /** `512B`, `1.5GiB` */
 export function formatSize(bytes: number): string {

@@ -31,11 +31,14 @@ export async function uploadInParts<Answer extends UploadPosition>(
   begun: Answer,
   { size, send, retries, failure }: PartedUpload<Answer>,
 ): Promise<Answer> {
-  let [position, lastFailure, after] = [begun, failure, retries()];
+  let position = begun;
+  let lastFailure = failure;
+  let after = retries();
   let partBytes: number = PART_BYTES.first;
   for (let restarts = 0; !position.stored;) {
     if (restarts > RESTARTS_MAX) throw lastFailure;
-    const [before, sentAt] = [position, performance.now()];
+    const before = position;
+    const sentAt = performance.now();
     try {
       position = await send(before, Math.min(size, before.offset + partBytes));
       if (position.offset <= before.offset && position.offset < size) restarts += 1;

@@ -192,7 +192,10 @@ export class RemoteCommand {
       case 'attached':
         return this.#attach(socket, message);
       case 'started':
-        if (this.#socket === null) [this.#socket, this.#resumable] = [socket, undefined];
+        if (this.#socket === null) {
+          this.#socket = socket;
+          this.#resumable = undefined;
+        }
         return this.#start.resolve();
       case 'output': {
         const data = this.#output.accept(message.data);

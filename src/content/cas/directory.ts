@@ -245,7 +245,8 @@ function expectDigest(digest: Digest | null, name: string): Digest {
 
 function expectOrder(nodes: readonly { readonly name: string }[]): void {
   for (let at = 1; at < nodes.length; at += 1) {
-    const [before, node] = [nodes[at - 1], nodes[at]];
+    const before = nodes[at - 1];
+    const node = nodes[at];
     if (before === undefined || node === undefined || compareNames(before.name, node.name) < 0) continue;
     throw invalid(`the entries of a folder are not sorted: ${before.name}, ${node.name}`);
   }

@@ -171,7 +171,8 @@ export function demandOverLimit(state: ClusterState, { queue, project, demand }:
     const found = limitInTheWay(NO_USE, { ...limits, running: null }, demand, 'requested');
     if (found === null || found.limit === 'running') return null;
     const { field, what, perUnit } = UNITS[found.limit];
-    const [wanted, most] = [found.wanted / perUnit, found.most / perUnit];
+    const wanted = found.wanted / perUnit;
+    const most = found.most / perUnit;
     return { message: `the job requests ${wanted} ${what}, and ${whose} may use at most ${most}`, field };
   }
   const { limits, projectLimits } = settingsOf(state, queue);

@@ -157,7 +157,8 @@ export function refusePool(state: ClusterState, name: string, settings: PoolSett
 /** The new driver would not list the existing machines, so they would be forgotten while they run. */
 function refuseMove(state: ClusterState, { name, settings }: Pool, driver: DriverSettings): Refusal | null {
   const placeOf = ({ kind, engine, place }: DriverSettings): Record<string, unknown> => ({ kind, engine, ...place });
-  const [before, after] = [placeOf(settings.driver), placeOf(driver)];
+  const before = placeOf(settings.driver);
+  const after = placeOf(driver);
   const moved = Object.keys({ ...before, ...after }).find((key) => !isSame(before[key], after[key]));
   if (moved === undefined || machinesOf(state, name).length === 0) return null;
   const how = 'use another name and delete this pool, or first set its "max" to 0 and wait until they are gone';

@@ -120,7 +120,8 @@ export const setSchedule = defineLogCommand({
     const refusal = refuseLogin(changes.state, caller);
     // Everyone may pause a schedule or change its times. It continues as that of its owner.
     if (refusal !== null && change.spec !== undefined) return refusal;
-    const [from, to] = [projectOfSpec(schedule.spec), projectOfSpec(change.spec ?? schedule.spec)];
+    const from = projectOfSpec(schedule.spec);
+    const to = projectOfSpec(change.spec ?? schedule.spec);
     const full = refuseOverShare(changes.state, 'schedules', [from, -1], [to, 1]);
     if (full !== null) return full;
     const owner = isTakeover && refusal === null ? toPrincipal(caller) : schedule.owner;

@@ -48,7 +48,8 @@ export function countRecord<Value>(
 ): void {
   for (const counting of countings) {
     const [from, to] = [before, after].map((value) => (value === null ? null : counting.projectOf(value)));
-    const [freed, taken] = [amountOf(counting, before), amountOf(counting, after)];
+    const freed = amountOf(counting, before);
+    const taken = amountOf(counting, after);
     if (from === to && freed === taken) continue;
     if (typeof from === 'string') holdings[counting.limit].add(from, -freed);
     if (typeof to === 'string') holdings[counting.limit].add(to, taken);

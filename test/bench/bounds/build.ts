@@ -46,7 +46,8 @@ async function runJob({ args, inputs, output }: BoundJob): Promise<void> {
   await promisify(execFile)('gcc', args, { cwd: work });
   renameSync(join(work, output), output);
   const bytes = readFileSync(output);
-  const [content, digest] = [bytes.toString('base64'), hash('sha256', bytes)];
+  const content = bytes.toString('base64');
+  const digest = hash('sha256', bytes);
   await Promise.all(stores.slice(0, 2).map((store) => store(content)));
   await Promise.all(stores.map((store) => store(digest)));
   process.send?.(output);

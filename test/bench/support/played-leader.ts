@@ -50,7 +50,8 @@ export class PlayedLeader {
 
   #heartbeat(): void {
     if (this.#sent === 0) return;
-    const [readRound, sentTick] = [0, 0];
+    const readRound = 0;
+    const sentTick = 0;
     this.#send({ kind: 'heartbeat', ...this.#envelope(), commit: this.#acknowledged, readRound, sentTick });
   }
 

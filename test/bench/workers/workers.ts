@@ -91,7 +91,8 @@ async function measurePlacements(run: BenchRun, figures: Figures, cluster: TestC
   await untilReady(api, 'busy', count);
   const ids = await submitJobs(api, run.size('jobs', 20_000));
   const jobs = await finalJobs(api, ids.at(-1) ?? '');
-  let [from, to] = [Infinity, -Infinity];
+  let from = Infinity;
+  let to = -Infinity;
   for (const job of jobs) {
     if (job.state !== 'succeeded') throw new Error(`a job did not succeed: ${JSON.stringify(job)}`);
     from = Math.min(from, Date.parse(job.attempts[0]?.assignedAt ?? ''));

@@ -69,7 +69,8 @@ it('each method requires its own scope, and no other', async () => {
       const registration = SERVICES.find(({ service }) => service.typeName === method.slice(0, at));
       const needed = registration?.scopes[method.slice(at + 1)];
       expect(SCOPES).toContain(needed);
-      expect([method, code === status.PERMISSION_DENIED]).toEqual([method, needed !== scope]);
+      expect(method).toEqual(method);
+      expect(code === status.PERMISSION_DENIED).toEqual(needed !== scope);
     }
   }
 });
@@ -85,7 +86,8 @@ it('no project uses results that a token of another project has stored', async (
     const client = connect(token);
     return { client, cache: client.service(ActionCache) };
   };
-  const [a, b] = [await cacheOf('team-a'), await cacheOf('team-b')];
+  const a = await cacheOf('team-a');
+  const b = await cacheOf('team-b');
   const actionDigest = digestOf(Buffer.from('an action'));
   const [stdoutDigest] = await upload(a.client, Buffer.from('output of team-a'));
   await a.cache.updateActionResult({ actionDigest, actionResult: { stdoutDigest: stdoutDigest! } });

@@ -49,7 +49,8 @@ describe('GetCapabilities', () => {
 
 describe('ContentAddressableStorage', () => {
   it('stores and returns a batch of blobs, and refuses only the one with a wrong hash', async () => {
-    const [one, two] = [Buffer.from('one'), Buffer.from('two')];
+    const one = Buffer.from('one');
+    const two = Buffer.from('two');
     const { responses } = await blobs().batchUpdateBlobs({
       requests: [
         { digest: digestOf(one), data: one },

@@ -40,21 +40,26 @@ describe('an action', () => {
     expect(response.status?.code).toBe(status.OK);
     const { result } = response;
     expect(result).toMatchObject({ exitCode: 0, outputSymlinks: [{ path: 'out/link', target: 'a' }] });
-    expect([text(result?.stdoutRaw), text(result?.stderrRaw)]).toEqual(['content', 'warning\n']);
+    expect(text(result?.stdoutRaw)).toBe('content');
+    expect(text(result?.stderrRaw)).toBe('warning\n');
     expect(result?.outputFiles.map(({ path }) => path)).toEqual(['out/a', 'out/t']);
     const treeDigest = result?.outputDirectories[0]?.treeDigest;
     const { responses } = await client.service(ContentAddressableStorage).batchReadBlobs({ digests: [treeDigest!] });
     const tree = fromBinary(TreeSchema, responses[0]!.data);
-    expect([tree.root?.directories[0]?.name, tree.children[0]?.files[0]?.name]).toEqual(['deep', 'x']);
+    expect(tree.root?.directories[0]?.name).toBe('deep');
+    expect(tree.children[0]?.files[0]?.name).toBe('x');
     const again = await responseIn(execution().execute({ actionDigest }));
-    expect([again.cachedResult, again.result?.outputFiles[1]?.digest]).toEqual([true, result?.outputFiles[1]?.digest]);
+    expect(again.cachedResult).toBe(true);
+    expect(again.result?.outputFiles[1]?.digest).toEqual(result?.outputFiles[1]?.digest);
     expect(await client.service(ActionCache).getActionResult({ actionDigest })).toMatchObject({ exitCode: 0 });
   });
 
   it('that fails is a result, which is not cached', async () => {
     const actionDigest = await uploadAction(client, { command: sh('echo why >&2; exit 3') });
     const { result, status: end } = await responseIn(execution().execute({ actionDigest }));
-    expect([end?.code, result?.exitCode, text(result?.stderrRaw)]).toEqual([status.OK, 3, 'why\n']);
+    expect(end?.code).toEqual(status.OK);
+    expect(result?.exitCode).toBe(3);
+    expect(text(result?.stderrRaw)).toBe('why\n');
     expect(await codeOf(client.service(ActionCache).getActionResult({ actionDigest }))).toBe(status.NOT_FOUND);
   });
 
@@ -74,7 +79,8 @@ describe('an action', () => {
     const command = { arguments: ['tool', 'it'] };
     const actionDigest = await uploadAction(client, { command, inputs: { tool: '#!/bin/sh\necho "runs $1"' } });
     const { result } = await responseIn(execution().execute({ actionDigest }));
-    expect([result?.exitCode, text(result?.stdoutRaw)]).toEqual([0, 'runs it\n']);
+    expect(result?.exitCode).toBe(0);
+    expect(text(result?.stdoutRaw)).toBe('runs it\n');
   });
 
   it('that exceeds its timeout is reported as timed out', async () => {

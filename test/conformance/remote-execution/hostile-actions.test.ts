@@ -42,7 +42,8 @@ it.each(['../escaped', '..', '/etc/passwd', 'a/b', ''])('an input named %j is re
   const action = bytesOf(ActionSchema, { commandDigest: digestOf(command), inputRootDigest: digestOf(root) });
   await upload(client, bytes, root, command, action);
   const { status: end, result } = await responseIn(execute(digestOf(action)));
-  expect([end?.code, result]).toEqual([status.INVALID_ARGUMENT, undefined]);
+  expect(end?.code).toEqual(status.INVALID_ARGUMENT);
+  expect(result).toBeUndefined();
 });
 
 it('invalid actions and unknown operations are refused', async () => {

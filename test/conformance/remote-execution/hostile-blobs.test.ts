@@ -301,7 +301,8 @@ describe('a read', () => {
 });
 
 describe('a spliced blob', () => {
-  const [one, two] = [randomBytes(MIB), randomBytes(MIB)];
+  const one = randomBytes(MIB);
+  const two = randomBytes(MIB);
   const whole = Buffer.concat([one, two, one]);
 
   it('must match its digest, which is computed if none is given', async () => {

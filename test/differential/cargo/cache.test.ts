@@ -17,7 +17,8 @@ const ONCE = `fn main() {
 
 describe('with Cargo', needs('cargo'), () => {
   it('never tests the code or the paths of an earlier run', { timeout: 300_000 }, async () => {
-    const [project, cache] = [await projectFolder(WITH_PATHS), await projectFolder({})];
+    const project = await projectFolder(WITH_PATHS);
+    const cache = await projectFolder({});
     const env = { PATH: process.env['PATH']!, HOME: homedir(), XDG_CACHE_HOME: cache.path };
     const codeWith = async (exitCode: number) => {
       project.write({ 'src/main.rs': `fn main() { std::process::exit(${exitCode}) }` });
@@ -26,6 +27,7 @@ describe('with Cargo', needs('cargo'), () => {
       const flags = ['-C', project.path, '--local', '--no-history', '--workers', '1', '--retries', '0'];
       return (await startHere(['test', ...flags, '--', 'cargo', 'test', '--test', 'paths'], env).ended).code;
     };
-    expect([await codeWith(1), await codeWith(0)]).toEqual([1, 0]);
+    expect(await codeWith(1)).toBe(1);
+    expect(await codeWith(0)).toBe(0);
   });
 });

@@ -23,6 +23,7 @@ describe('JavaScript behind make', needs('make'), () => {
       'a.test.js': `test('planted', () => { throw new Error('no'); })`,
     };
     const { summary, error, output } = await (await suiteOf(files, ['sh', 'run'], { name: 'vitest' })).run();
-    expect([summary, error], output).toEqual([['failed a.test.js#planted'], undefined]);
+    expect(summary, output).toEqual(['failed a.test.js#planted']);
+    expect(error, output).toBeUndefined();
   });
 });

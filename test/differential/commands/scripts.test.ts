@@ -20,13 +20,16 @@ const writing = (name: string, text: string): string => `require('node:fs').appe
 describe('the script decides what the verdict of its tests means', () => {
   test('a failure keeps it from going on, and is not repeated by it', async () => {
     const run = await runScript({ ...FAILING, run: `node --test && ${note('deployed')}` }, 'sh run');
-    expect([run.code, run.log, run.cases]).toEqual([1, [], ['a.test.js#a passed', 'b.test.js#b failed']]);
+    expect(run.code).toBe(1);
+    expect(run.log).toEqual([]);
+    expect(run.cases).toEqual(['a.test.js#a passed', 'b.test.js#b failed']);
     expect(run.report.cases.at(-1)?.attempts).toHaveLength(3);
   });
 
   test('a failure that it ignores does not fail the run', async () => {
     const run = await runScript({ ...FAILING, run: 'node --test || true' }, 'sh run');
-    expect([run.code, run.cases]).toEqual([0, ['a.test.js#a passed', 'b.test.js#b skipped']]);
+    expect(run.code).toBe(0);
+    expect(run.cases).toEqual(['a.test.js#a passed', 'b.test.js#b skipped']);
   });
 
   test('its own failure after the tests fails the run, and is not retried', async () => {
@@ -60,7 +63,8 @@ describe('the script decides what the verdict of its tests means', () => {
     const files = { ...FAILING, run: `node --test && ${note('after')}` };
     const known = join((await projectFolder({ known: '[node --test] b.test.js#b' })).path, 'known');
     const run = await runScript(files, 'sh run', ['--quarantine', known]);
-    expect([run.code, run.log], run.printed).toEqual([0, ['after']]);
+    expect(run.code, run.printed).toBe(0);
+    expect(run.log, run.printed).toEqual(['after']);
   });
 
   test('tests that it does not wait for are not reported as passed', async () => {
@@ -69,13 +73,15 @@ describe('the script decides what the verdict of its tests means', () => {
       run: 'node --test & until [ -e began ]; do sleep 0.1; done',
     };
     const run = await runScript(files, 'sh run');
-    expect([run.code, run.cases]).toEqual([3, ['a.test.js#a.test.js notRun']]);
+    expect(run.code).toBe(3);
+    expect(run.cases).toEqual(['a.test.js#a.test.js notRun']);
   });
 
   test('--count repeats the tests, but not the script', async () => {
     const files = { ...PASSING, run: `node --test && ${note('after')}` };
     const run = await runScript(files, 'sh run', ['--count', '3']);
-    expect([run.code, run.log]).toEqual([0, ['after']]);
+    expect(run.code).toBe(0);
+    expect(run.log).toEqual(['after']);
     expect(run.report.cases.map(({ attempts }) => attempts.length)).toEqual([3, 3]);
   });
 
@@ -83,7 +89,8 @@ describe('the script decides what the verdict of its tests means', () => {
     const files = { ...PASSING, 'own.js': nodeTests({ own: 'true' }) };
     const script = `node --test && node --test-reporter=tap own.js && ${note('after')}`;
     const run = await runScript({ ...files, run: script }, 'sh run', ['--count', '2']);
-    expect([run.code, run.log], run.printed).toEqual([0, ['after', 'after']]);
+    expect(run.code, run.printed).toBe(0);
+    expect(run.log, run.printed).toEqual(['after', 'after']);
   });
 });
 
@@ -108,7 +115,8 @@ MODE='x y' node --test *.spec.js; ${note('after')}`,
     ['tests that cannot be divided', 'node --test --test-shard=1/1'],
   ])('do not run a script that starts %s', async (_, command) => {
     const run = await runScript({ ...PASSING, run: `${note('before')}; ${command}` }, 'sh run');
-    expect([run.code, run.log]).toEqual([0, ['before']]);
+    expect(run.code).toBe(0);
+    expect(run.log).toEqual(['before']);
   });
 
   test('do not run a script that uses a container engine', async () => {
@@ -117,7 +125,8 @@ MODE='x y' node --test *.spec.js; ${note('after')}`,
     vi.stubEnv('PATH', `${path}:${process.env['PATH']}`);
     const run = await runScript({ ...PASSING, run: 'docker up && node --test && docker down' }, 'sh run');
     vi.unstubAllEnvs();
-    expect([run.cases, run.log]).toEqual([BOTH, ['up', 'down']]);
+    expect(run.cases).toEqual(BOTH);
+    expect(run.log).toEqual(['up', 'down']);
     expect(run.printed).toContain('because others would use docker too');
   });
 
@@ -127,7 +136,8 @@ MODE='x y' node --test *.spec.js; ${note('after')}`,
 });`;
     const run = `[ $QUORATE_TEST_WORKER = 1 ] || { : >"$SHARED/failed"; exit 1; }; node --test`;
     const { code, cases } = await runScript({ ...PASSING, 'a.test.js': waiting, run }, 'sh run');
-    expect([code, cases]).toEqual([0, BOTH]);
+    expect(code).toBe(0);
+    expect(cases).toEqual(BOTH);
   });
 
   test('do not hold up a retry forever if they wait for the first one', async () => {
@@ -146,7 +156,8 @@ require('node:test')('a', async () => {
     const script = `node --test & [ $QUORATE_TEST_WORKER = 1 ] && wait || until [ -e end ]; do sleep 0.1; done`;
     const files = { 'a.test.js': meeting('a', check), 'b.test.js': meeting('b', check), run: script };
     const run = await runScript(files, 'sh run', ['--retries', '0']);
-    expect([run.code, run.cases], run.printed).toEqual([0, BOTH]);
+    expect(run.code, run.printed).toBe(0);
+    expect(run.cases, run.printed).toEqual(BOTH);
   });
 });
 
@@ -169,7 +180,8 @@ require('node:test')('a', () => {
   ])('another runs the script, and %s', async (_, start, expected) => {
     const script = `${note('before')}; ${start} && ${note('after')}`;
     const run = await runScript({ ...files, run: script }, 'sh run', ['--workers', '1']);
-    expect([run.code, run.log], run.printed).toEqual([0, ['before', 'before', 'after']]);
+    expect(run.code, run.printed).toBe(0);
+    expect(run.log, run.printed).toEqual(['before', 'before', 'after']);
     expect(run.cases).toEqual([expect.stringContaining(expected)]);
   });
 });
@@ -191,14 +203,16 @@ describe('files', () => {
 
   test('a script that only asks for the size of such a file finds what it would alone', async () => {
     const run = await runScript({ ...LOGGING, run: `node --test; [ -s out.log ] && ${note('filled')}` }, 'sh run');
-    expect([run.code, run.log], run.printed).toEqual([0, ['filled']]);
+    expect(run.code, run.printed).toBe(0);
+    expect(run.log, run.printed).toEqual(['filled']);
   });
 
   test('a script does not find a file that a test has deleted on another worker', async () => {
     const check = `env.QUORATE_TEST_WORKER === '1' || !fs.rmSync('old')`;
     const files = { 'a.test.js': meeting('a', check), 'b.test.js': meeting('b', check), old: '' };
     const run = await runScript({ ...files, run: `node --test; [ -e old ] || ${note('gone')}` }, 'sh run');
-    expect([run.code, run.log], run.printed).toEqual([0, ['gone']]);
+    expect(run.code, run.printed).toBe(0);
+    expect(run.log, run.printed).toEqual(['gone']);
   });
 
   test('a script runs again whole if tests miss a file of earlier tests', async () => {
@@ -224,7 +238,9 @@ describe('files', () => {
 
   test('a script that leaves such files alone runs once, also with further tests', async () => {
     const run = await runScript({ ...LOGGING, run: `node --test && node --test && ${note('after')}` }, 'sh run');
-    expect([run.code, run.cases.length, run.log], run.printed).toEqual([0, 4, ['after']]);
+    expect(run.code, run.printed).toBe(0);
+    expect(run.cases.length, run.printed).toBe(4);
+    expect(run.log, run.printed).toEqual(['after']);
   });
 
   test('a retry finds what the script has built, but not what the failed test has left', async () => {
@@ -233,7 +249,8 @@ fs.appendFileSync(process.env.SHARED + '/log', fs.readFileSync('built', 'utf8'))
 fs.writeFileSync('baseline', ''); fs.writeFileSync('built', 'damaged');
 require('node:test')('a', () => require('node:assert')(had));`;
     const run = await runScript({ 'a.test.js': body, run: 'echo fresh >built; node --test' }, 'sh run');
-    expect([run.code, run.log]).toEqual([1, ['fresh', 'fresh', 'fresh']]);
+    expect(run.code).toBe(1);
+    expect(run.log).toEqual(['fresh', 'fresh', 'fresh']);
   });
 });
 
@@ -330,7 +347,8 @@ require('node:child_process').spawn('node', ['-e', 'process.exit(process.env["MY
       { 'go.mod': 'module m', ...source('a'), ...source('b'), run },
       'sh run',
     );
-    expect([cases, log], printed).toEqual([['m/a#TestF passed', 'm/b#TestF passed'], ['3']]);
+    expect(cases, printed).toEqual(['m/a#TestF passed', 'm/b#TestF passed']);
+    expect(log, printed).toEqual(['3']);
   });
 
   test('return the snapshots of a start that updates them', needs('jest'), async () => {

@@ -18,7 +18,8 @@ export interface FollowedScript {
  * Expects what the script prints alone, and returns it.
  */
 export async function compareFollowed({ files, commands, later, task }: FollowedScript): Promise<string> {
-  const [alone, holder] = [await suiteOf(files, ['true']), await suiteOf(files, ['true'])];
+  const alone = await suiteOf(files, ['true']);
+  const holder = await suiteOf(files, ['true']);
   for (const command of commands) {
     const { exitCode } = await alone.execute({ script: shellWords(command) });
     const worker = await suiteOf(files, command, { isFollowed: true });

@@ -50,7 +50,8 @@ describe('with Playwright', { ...needs('playwright'), timeout: TIMEOUT_MS }, () 
   });
 
   test("finds the port of each worker, and whether the user's server has it", async () => {
-    const [port, unused] = [await freePort(), await freePort()];
+    const port = await freePort();
+    const unused = await freePort();
     const server = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');
     onTestFinished(() => void server.close());
     const files = application(reusing(`process.env.QUORATE_TEST_WORKER === '2' ? ${port} : ${unused}`));

@@ -65,7 +65,8 @@ async function startPipeline(team: string, strategies: string) {
 describe('the pipelines of two teams', needs('sandboxes', 'adb'), () => {
   it('share four devices of two workers, with a flaky test, a crash and an unplugged device', async () => {
     const machines = await Promise.all([startMachine(), startMachine()]);
-    const [began, released] = [Promise.withResolvers<void>(), Promise.withResolvers<Outcome>()];
+    const began = Promise.withResolvers<void>();
+    const released = Promise.withResolvers<Outcome>();
     const seen = { flaky: 0, unplugged: 0 };
     const tests: Readonly<Record<string, ScriptedTests>> = {
       shop: {

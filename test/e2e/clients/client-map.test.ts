@@ -70,7 +70,8 @@ describe('the example of a scheduler', () => {
     const { code, stdout, stderr, read, runners } = await runPipeline('passed');
     expect(code, stdout + stderr).toBe(0);
     expect(await read('1/try-1/files/lines')).toMatch(/^ *\d+ scheduler.ts\n$/);
-    expect([await read('3/try-1/log'), await read('3/try-2/log')]).toEqual(['this is try 1\n', 'this is try 2\n']);
+    expect(await read('3/try-1/log')).toBe('this is try 1\n');
+    expect(await read('3/try-2/log')).toBe('this is try 2\n');
     expect(new Set(runners).size).toBe(2);
 
     const id = /pipeline ([0-9a-f-]{36})/.exec(stdout)![1]!;
@@ -86,7 +87,8 @@ describe('the example of a scheduler', () => {
 
   it('fails when a task has failed on all machines', async () => {
     const { code, stdout, runners } = await runPipeline('failed', '--variable', 'TASKS=echo true; echo exit 7');
-    expect([code, new Set(runners).size]).toEqual([1, 3]);
+    expect(code).toBe(1);
+    expect(new Set(runners).size).toBe(3);
     expect(stdout).toContain('task 2 has failed: exit 7');
   });
 

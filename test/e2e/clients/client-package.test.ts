@@ -119,7 +119,8 @@ describe('a program that runs as a job', () => {
     const { api } = cluster().node(0);
     const { id } = await api.submit({ command: [process.execPath, file], resources: { cpu: 0 } });
     const job = await api.waitFinal(id);
-    expect([job.state, await api.logs(id)]).toEqual(['succeeded', example?.output]);
+    expect(job.state).toBe('succeeded');
+    expect(await api.logs(id)).toEqual(example?.output);
     expect((await api.jobs(`parent=${id}`)).items).toHaveLength(3);
   });
 });

@@ -33,7 +33,9 @@ type Request = Partial<Record<(typeof PARTS)[number], unknown>>;
 
 /** Jobs that are accepted must not run, and must not fetch their images. */
 const cluster = useCluster({ size: 1, flags: ['--no-runner'] });
-let [url, token, runnerToken] = ['', '', ''];
+let url = '';
+let token = '';
+let runnerToken = '';
 let examples: Examples = {};
 
 beforeAll(async () => {
@@ -213,7 +215,10 @@ describe('a bad value is refused or kept as it is, and never makes a request fai
         { layers: [wrong] },
         { subject: wrong },
       ];
-      for (const fields of all) expect([fields, await push(fields)]).toEqual([fields, 400]);
+      for (const fields of all) {
+        expect(fields).toEqual(fields);
+        expect(await push(fields)).toBe(400);
+      }
     }
     expect(await push({ annotations: { a: '\ud800' } })).toBe(400);
     for (const size of [-1, 0.5, 2 ** 53]) expect(await push({ layers: [{ ...blob, size }] })).toBe(400);

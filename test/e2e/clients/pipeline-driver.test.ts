@@ -90,7 +90,8 @@ describe('a pipeline without a client', () => {
     await client.groups.wait(id);
     write({ go: '' });
     await client.pipelines.retry(id);
-    expect([(await ended()).status, await statuses()]).toEqual(['success', { a: 'success', b: 'success' }]);
+    expect((await ended()).status).toBe('success');
+    expect(await statuses()).toEqual({ a: 'success', b: 'success' });
   });
 
   it('shows true counts and its result without an owner, but starts nothing', async () => {

@@ -224,7 +224,8 @@ describe('a pipeline', () => {
       scopes: ['blobs:read', 'blobs:write', 'secrets:write', 'jobs:read'],
     });
     const { stderr } = await pipeline(...args, '--token', token, '--variables-file', join(path, 'v.yml')).ended;
-    expect([stderr, await client.secrets.list()]).toEqual([expect.stringContaining('jobs:write'), []]);
+    expect(stderr).toEqual(expect.stringContaining('jobs:write'));
+    expect(await client.secrets.list()).toEqual([]);
   });
 
   it('runs although an earlier one cannot be interrupted', async () => {
@@ -249,7 +250,8 @@ describe('a pipeline', () => {
         coverage: '/total (\\d+\\.\\d+)%/'
         artifacts: {reports: {junit: j.xml}}`);
     const { code, stdout } = await run('--job', 'unit test', '--artifacts', join(path, 'out')).ended;
-    expect([code, stdout]).toEqual([0, expect.stringContaining('coverage 87.5%')]);
+    expect(code).toBe(0);
+    expect(stdout).toEqual(expect.stringContaining('coverage 87.5%'));
     expect(statSync(join(path, 'out/build/app')).mode & 0o100).not.toBe(0);
     expect(readFileSync(join(path, 'out/unit-test.reports/junit/j.xml'), 'utf8')).toBe('1\n');
     expect(await run('--artifacts', path).ended).toMatchObject({
@@ -344,8 +346,12 @@ describe('a pipeline', () => {
       const flags = ['--project', name, '--variable', 'CI_COMMIT_MESSAGE=Add cards\n\nWhy', '--json'];
       return JSON.parse((await run(...flags).ended).stdout).pipeline;
     };
-    const [first, other, last] = [await start('shop'), await start('bank'), await start('shop')];
-    expect([first, other, last]).toMatchObject([{ number: 1, title: 'Add cards' }, { number: 1 }, { number: 2 }]);
+    const first = await start('shop');
+    const other = await start('bank');
+    const last = await start('shop');
+    expect(first).toMatchObject({ number: 1, title: 'Add cards' });
+    expect(other).toMatchObject({ number: 1 });
+    expect(last).toMatchObject({ number: 2 });
     const grants = [{ projects: ['shop'], scopes: [...ROLES.submitter] }];
     const { token } = await client.tokens.create({ name: 'shop', grants });
     for (const text of ['1', '#1', 'shop#1'])
@@ -361,7 +367,8 @@ describe('a pipeline', () => {
 
   it('is not cancelled in place of another', async () => {
     const config = 'a: {script: echo, rules: [when: manual]}';
-    const [mine, theirs] = [await project(config), await project(config)];
+    const mine = await project(config);
+    const theirs = await project(config);
     await mine.run('--project', 'mine').ended;
     await theirs.run('--project', 'theirs').ended;
     const last = idIn((await theirs.run('--project', 'theirs').ended).stdout);
@@ -392,14 +399,16 @@ describe('a pipeline', () => {
     const { code, stdout } = await run().ended;
     expect(stdout).toContain('a | WARNING: the tags are ignored');
     expect(stdout).toContain('b | ERROR: the job cannot start: image');
-    expect([code, await statusOf(idIn(stdout))]).toEqual([1, { a: 'success', b: 'failed' }]);
+    expect(code).toBe(1);
+    expect(await statusOf(idIn(stdout))).toEqual({ a: 'success', b: 'failed' });
   });
 
   it('does not run a job on another kind of machine than its tags name', async () => {
     const { run } = await project('a: {script: echo, tags: [windows]}\nb: {script: echo, tags: [gpu]}');
     const { code, stdout } = await run().ended;
     expect(stdout).toContain('a | ERROR: the job cannot start: with the tags windows');
-    expect([code, await statusOf(idIn(stdout))]).toEqual([1, { a: 'failed', b: 'failed' }]);
+    expect(code).toBe(1);
+    expect(await statusOf(idIn(stdout))).toEqual({ a: 'failed', b: 'failed' });
   });
 
   it('says on standard error why a job waits for a runner', { meta: { hasStuckJobs: true } }, async () => {
@@ -426,7 +435,8 @@ describe('a pipeline', () => {
     );
     expect(waiting.waitsFor).toEqual({ why: 'resourceGroup' });
     write({ go: '' });
-    expect([(await first.ended).code, (await second.ended).code]).toEqual([0, 0]);
+    expect((await first.ended).code).toBe(0);
+    expect((await second.ended).code).toBe(0);
   });
 
   it('is cancelled by an interrupt', async () => {
@@ -437,7 +447,8 @@ describe('a pipeline', () => {
     await untilPrinted(command, 'begun');
     command.interrupt();
     const { code, stdout } = await command.ended;
-    expect([code, await statusOf(idIn(stdout))]).toEqual([130, { a: 'canceled', b: 'canceled' }]);
+    expect(code).toBe(130);
+    expect(await statusOf(idIn(stdout))).toEqual({ a: 'canceled', b: 'canceled' });
   });
 
   it('is cancelled by its first failure with on_job_failure', async () => {
@@ -545,7 +556,8 @@ generated: {trigger: {include: [{artifact: g.yml, job: write}], strategy: depend
     const id = stdout.trim();
     await waitUntil('the problem', async () => (await client.pipelines.get(id)).problem);
     const status = await pipeline('status', id, '--json').ended;
-    expect([status.code, JSON.parse(status.stdout).pipeline.problem]).toEqual([1, expect.stringContaining('b.yml')]);
+    expect(status.code).toBe(1);
+    expect(JSON.parse(status.stdout).pipeline.problem).toEqual(expect.stringContaining('b.yml'));
     expect(await statusOf(id)).toMatchObject({ 'known > a': 'success', generated: 'ready' });
     expect(await pipeline('resume', id, ...flags).ended).toMatchObject({
       code: 0,
@@ -607,10 +619,8 @@ generated: {trigger: {include: [{artifact: g.yml, job: write}], strategy: depend
     await asTeam('schedule', 'create', 'nightly', ...flags, '--', 'sh', '-c', nightly);
     const job = (await asTeam('schedule', 'trigger', 'nightly')).stdout.trim();
     const { state } = await client.jobs.wait(job);
-    expect([state, await cluster().node(0).api.logs(job)]).toEqual([
-      'succeeded',
-      expect.stringContaining('a | schedule north *** 11 11 0\n'),
-    ]);
+    expect(state).toBe('succeeded');
+    expect(await cluster().node(0).api.logs(job)).toEqual(expect.stringContaining('a | schedule north *** 11 11 0\n'));
     expect(JSON.parse((await asTeam('pipeline', 'list', '--started-by', job, '--json')).stdout)).toMatchObject({
       project: 'night',
       source: 'schedule',
@@ -635,7 +645,8 @@ generated: {trigger: {include: [{artifact: g.yml, job: write}], strategy: depend
     await victim.killMachine();
     writeFileSync(join(path, 'go'), '');
     const { code, stdout } = await command.ended;
-    expect([code, stdout]).toEqual([0, expect.stringContaining('| 36 lines\n')]);
+    expect(code).toBe(0);
+    expect(stdout).toEqual(expect.stringContaining('| 36 lines\n'));
     expect((await client.jobs.get(lost.id)).attempts.map(({ state }) => state)).toEqual(['lost', 'succeeded']);
     expect((await client.groups.get(idIn(stdout))).counts.succeeded).toBe(16);
   });
@@ -705,7 +716,8 @@ describe('with nodes that do not run pipelines, the library', () => {
 
     const second = listener();
     const run = await StoredRun.open(old, started.run.group.id);
-    expect([started.controller, await handOver(run)]).toEqual(['command', 'command']);
+    expect(started.controller).toBe('command');
+    expect(await handOver(run)).toBe('command');
     await using resumed = await activatePipeline(run, { directory: path }, {});
     await playJobs(resumed, 'b', [{ key: 'GO', value: 'yes' }]);
     expect(hasPassed(resumed, await followPipeline(resumed, second), ['b'])).toBe(true);
@@ -714,7 +726,8 @@ describe('with nodes that do not run pipelines, the library', () => {
 
   it('starts a pipeline that the cluster can take over', async () => {
     const { path } = await project('a: {script: echo first}\nb: {stage: deploy, script: echo second, when: manual}');
-    const [resumed, played] = [await start(path, listener()), await start(path, listener())];
+    const resumed = await start(path, listener());
+    const played = await start(path, listener());
     expect((await pipeline('status', resumed.run.group.id).ended).stdout).toContain('next: quorate pipeline resume');
     expect((await pipeline('resume', resumed.run.group.id).ended).stdout).toContain('| first\n');
     await followPipeline(played, listener());
@@ -725,7 +738,8 @@ describe('with nodes that do not run pipelines, the library', () => {
 
   it('reports a superseded pipeline, and cancels when the signal aborts', async () => {
     const { path, write } = await project('a: {script: sleep 600, interruptible: true}');
-    const [first, second] = [listener(), listener()];
+    const first = listener();
+    const second = listener();
     const earlier = await start(path, first);
     const earlierEnd = followPipeline(earlier, first);
     await waitUntil('the first job', () => first.states().includes('running') || null);

@@ -41,7 +41,8 @@ describe('quorate test on three nodes', () => {
     await run(...flags);
     project.git('mv', 't/gone', 't/added');
     await run(...flags);
-    expect([verdicts(), shared.read('runs')]).toEqual([{ a: 'passed', added: 'passed' }, '\n']);
+    expect(verdicts()).toEqual({ a: 'passed', added: 'passed' });
+    expect(shared.read('runs')).toBe('\n');
     project.write({ 'uv.lock': 'new' });
     await run(...flags);
     expect(shared.read('runs')).toBe('\n\n');
@@ -128,7 +129,8 @@ describe('quorate test on three nodes', () => {
     const command = start('--batch-size', '2');
     await waitUntil('the test', () => shared.read('begun'));
     command.interrupt();
-    expect([(await command.ended).code, verdicts()]).toEqual([130, { a: 'passed', b: 'notRun' }]);
+    expect((await command.ended).code).toBe(130);
+    expect(verdicts()).toEqual({ a: 'passed', b: 'notRun' });
     await untilWorkersEnded();
   });
 

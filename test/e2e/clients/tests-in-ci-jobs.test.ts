@@ -22,7 +22,8 @@ const SCRIPT = [
   `quorate test --workers 2 --retries 0 --list 'ls t' -- sh 't/{test}'`,
 ];
 
-let [url, token] = ['', ''];
+let url = '';
+let token = '';
 let team: QuorateClient;
 
 beforeAll(async () => {

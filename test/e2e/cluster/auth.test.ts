@@ -102,7 +102,8 @@ describe('a node started with up', () => {
     const team = await teamOf('team-a');
     await team.http.post('/v1/secrets', { name: 'KEY', value: 'a long value' });
     const spec = { command: ['sh', '-ec', DISTRIBUTE], commandLine: true, isolation: 'sandbox', resources: { cpu: 0 } };
-    const [plain, asking] = [await team.submit(spec), await team.submit({ ...spec, access: 'project' })];
+    const plain = await team.submit(spec);
+    const asking = await team.submit({ ...spec, access: 'project' });
     expect((await team.waitFinal(asking.id)).state, await team.logs(asking.id, 'stream=stderr')).toBe('succeeded');
     expect(await team.logs(asking.id, 'stream=stdout')).toBe('project\ninput\n');
     expect((await team.waitFinal(plain.id)).state).toBe('failed');
@@ -124,7 +125,8 @@ describe('a node started with up', () => {
     for (const name of ['a', 'b']) expectStatus(await store(job.api, name), 201);
     expect((await store(job.api, 'c')).text).toMatch(/storageFull.*team-d/);
     const upload = (project: string) => job.api.http.send('POST', `/v2/${project}/app/blobs/uploads/`, {});
-    expect([(await upload('team-d')).status, (await upload('team-e')).status]).toEqual([202, 403]);
+    expect((await upload('team-d')).status).toBe(202);
+    expect((await upload('team-e')).status).toBe(403);
 
     expectStatus(await setLimits({ requests: 1 }), 200);
     const answers = await Promise.all(Array.from({ length: 50 }, () => job.api.http.get('/v1/secrets')));
@@ -135,9 +137,11 @@ describe('a node started with up', () => {
 
   it('limits the leaked token of a job to its descendants, its project and its attempt', async () => {
     const { api: admin } = cluster().node(0);
-    const [team, strangers] = [await teamOf('team-b'), await teamOf('team-c')];
+    const team = await teamOf('team-b');
+    const strangers = await teamOf('team-c');
     const job = await leak(admin, { project: 'team-b', access: 'project' });
-    const [neighbour, stranger] = [await leak(team, { env: { HIDDEN: 'x' } }), await leak(strangers, {})];
+    const neighbour = await leak(team, { env: { HIDDEN: 'x' } });
+    const stranger = await leak(strangers, {});
     const child = await leak(job.api, {});
     const grandchild = await leak(child.api, {});
     const adopted = await leak(admin, { project: 'team-b', parent: job.id });

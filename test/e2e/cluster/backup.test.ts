@@ -19,7 +19,8 @@ describe('a backup of a running cluster', () => {
   afterEach(() => restored.forEach((node) => node.destroy()));
 
   it('restores as a new cluster of one with all jobs; running attempts are lost and retried by their policy', async () => {
-    const [first, other] = [cluster().node(0), cluster().node(1)];
+    const first = cluster().node(0);
+    const other = cluster().node(1);
     const done = await first.api.submit({ command: ['sh', '-c', 'seq 2000; echo output > file'], outputs: ['file'] });
     const rootDigest = (await first.api.waitFinal(done.id)).attempts[0]?.outputs?.rootDigest ?? '';
     const cache = { space: 'cache', project: 'default', name: 'key', digest: rootDigest, content: 'tree' };

@@ -146,7 +146,8 @@ describe("a team's content that has left the disks, after a restart", needs('s3'
     // The member would keep its own files of archived logs for some more minutes.
     await rm(join(cluster.node(0).dataDir, 'hosted'), { recursive: true });
     await cluster.restart(cluster.node(0));
-    const [cas, actionCache] = [grpc.service(ContentAddressableStorage), grpc.service(ActionCache)];
+    const cas = grpc.service(ContentAddressableStorage);
+    const actionCache = grpc.service(ActionCache);
     const findMissing = () => cas.findMissingBlobs({ instanceName: PROJECT, blobDigests: [actionOutput] });
     await waitUntil('the member to load its catalog', findMissing);
 

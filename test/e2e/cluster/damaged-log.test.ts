@@ -12,7 +12,8 @@ describe('a node of three whose data is damaged', () => {
   const cluster = useCluster({ size: 3, flags: ['--compare-state', '500ms'] });
 
   it('does not vote, and rejoins as a learner under a new id that replaces the old one', async () => {
-    const [witness, victim] = [cluster().node(0), cluster().node(1)];
+    const witness = cluster().node(0);
+    const victim = cluster().node(1);
     const { nodeId: formerId } = await victim.requireFile();
     const { id } = await witness.api.submit({ command: ['echo', 'kept'] });
     await witness.api.waitFinal(id);
@@ -49,7 +50,8 @@ describe('a node of three whose data is damaged', () => {
   });
 
   it('stops when its state differs from that of the others, and rejoins with theirs', async () => {
-    const [witness, victim] = [cluster().node(0), cluster().node(2)];
+    const witness = cluster().node(0);
+    const victim = cluster().node(2);
     // It compares the members more often than nodes that were restarted since.
     await cluster().transferTo(witness);
     const { id } = await witness.api.submit({ command: ['echo', 'right'] });

@@ -113,7 +113,8 @@ describe('a broken machine', needs('containers'), () => {
     });
 
     it('has no subordinate ids, and may not open its log or the device for networks', async () => {
-      const [own, data] = [folder('third'), folder('of-user', 0o700)];
+      const own = folder('third');
+      const data = folder('of-user', 0o700);
       chownSync(data, USER.uid, USER.uid);
       folder('of-user/log', 0o700);
       const user = asUserWithoutRoot(own, `: >/etc/subuid; chmod 600 ${own}/tun`);
@@ -135,7 +136,8 @@ describe('a running node', () => {
   it('is found by its data folder, and its bundle has no secret of the cluster', async () => {
     const node = cluster().node(0);
     const [url = ''] = await cluster().urls();
-    const [admin, poolToken] = [await cluster().adminToken(), await cluster().poolToken()];
+    const admin = await cluster().adminToken();
+    const poolToken = await cluster().poolToken();
     const client = await cluster().client(node);
     await client.secrets.set({ name: 'PLANTED' }, 'planted-as-a-secret');
     const job = await client.jobs.submit({

@@ -28,11 +28,13 @@ describe('the service of a worker', () => {
     await runners.drain(id);
     await expect.poll(() => wouldServiceStart(worker)).toBe(false);
     await jobs.cancel(job.id);
-    expect([await worker.ended(), wouldServiceStart(worker)]).toEqual([0, false]);
+    expect(await worker.ended()).toBe(0);
+    expect(wouldServiceStart(worker)).toBe(false);
 
     worker.launch();
     await cluster().runnerOf(worker);
     await jobs.submit({ command: ['true'] });
-    expect([await worker.ended(), wouldServiceStart(worker)]).toEqual([0, true]);
+    expect(await worker.ended()).toBe(0);
+    expect(wouldServiceStart(worker)).toBe(true);
   });
 });

@@ -18,7 +18,8 @@ async function quorate(
   args: readonly string[],
   { env = {}, stdin = '', onPrompt = async () => {} }: Options = {},
 ): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
-  const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+  const stdout = new PassThrough();
+  const stderr = new PassThrough();
   const written = Promise.all([text(stdout), text(stderr)]);
   let shown = '';
   stderr.on('data', (chunk: Buffer) => {

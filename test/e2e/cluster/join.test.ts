@@ -59,7 +59,8 @@ describe('joining', () => {
   });
 
   it('tries again while the member does not answer, until it does or the node is stopped', async () => {
-    const [member, token] = [cluster().node(0), await joinToken(cluster(), { uses: 1, ttl: '1h' })];
+    const member = cluster().node(0);
+    const token = await joinToken(cluster(), { uses: 1, ttl: '1h' });
     const joiner = cluster().add();
     const retries = (): number => joiner.logTail().split('trying again').length;
     const launchAndFailOnce = async (): Promise<void> => {

@@ -97,7 +97,8 @@ describe('a machine that is lost', () => {
       expect(await api.logs(talking, 'stream=stdout&tail=2')).toBe('out 2\nout 3\n');
       expect(await api.logs(talking, 'follow=true')).toContain('out 3\n');
       const lines = (await api.logs(long)).split('\n');
-      expect([lines.length - 1, lines.at(-2)]).toEqual([LONG_LINES, String(LONG_LINES)]);
+      expect(lines.length - 1).toEqual(LONG_LINES);
+      expect(lines.at(-2)).toEqual(String(LONG_LINES));
       const read = async (path: string): Promise<unknown> => (await api.http.get(`/v1/jobs/${path}`)).json();
       expect(await read(`${talking}/logs/search?text=ERR`)).toMatchObject({ lines: [2, 4, 6], next: null });
       expect(await read(`${long}/logs/lines?from=-1`)).toMatchObject({

@@ -9,7 +9,9 @@ describe('a voter that was down while the membership changed', () => {
   const cluster = useCluster({ size: 3, flags: STEADY_LEADER });
 
   it('finds a leader that it does not know yet', async () => {
-    const [gone, witness, away] = [cluster().node(0), cluster().node(1), cluster().node(2)];
+    const gone = cluster().node(0);
+    const witness = cluster().node(1);
+    const away = cluster().node(2);
     const goneId = await idOf(gone);
     const awayId = await idOf(away);
     await away.killMachine();

@@ -167,7 +167,8 @@ describe('a cluster of three that lost a voter', () => {
     async () => {
       const leader = await cluster().leader();
       const [alive, dead] = await cluster().followers();
-      const [aliveId, deadId] = [await idOf(alive!), await idOf(dead!)];
+      const aliveId = await idOf(alive!);
+      const deadId = await idOf(dead!);
       await dead!.killMachine();
       const warned = await waitUntil('a warning', async () => {
         const view = await read(leader);

@@ -14,7 +14,9 @@ describe('a cluster of three that lost two nodes permanently', () => {
     'is recovered from the remaining node with its jobs, and refuses its former members',
     { meta: { hasStuckJobs: true } },
     async () => {
-      const [left, old, gone] = [cluster().node(0), cluster().node(1), cluster().node(2)];
+      const left = cluster().node(0);
+      const old = cluster().node(1);
+      const gone = cluster().node(2);
       const { clusterId } = await left.api.cluster();
       const { nodeId: leftId } = await left.requireFile();
       const { nodeId: oldId } = await old.requireFile();

@@ -19,11 +19,14 @@ async function joinLines(token: string): Promise<string> {
 
 describe('quorate cluster rotate-key', () => {
   it('locks out old join tokens, while secrets, a worker and the running job of a team continue', async () => {
-    const [first, second, removed] = [cluster().node(0), cluster().node(1), cluster().node(2)];
+    const first = cluster().node(0);
+    const second = cluster().node(1);
+    const removed = cluster().node(2);
     const worker = await cluster().launchWorker();
     const client = await cluster().client(first);
     await client.secrets.set({ name: 'PASSWORD' }, 'correct horse');
-    const [go, tokenFile] = [join(cluster().folder, 'go'), join(cluster().folder, 'job.token')];
+    const go = join(cluster().folder, 'go');
+    const tokenFile = join(cluster().folder, 'job.token');
     const script = `echo $QUORATE_TOKEN > ${tokenFile}; until [ -e ${go} ]; do sleep 0.05; done; echo kept > out`;
     const grants = [{ projects: ['shop'], scopes: [...ROLES.maintainer], isolation: ['process' as const] }];
     const { token: teamToken } = await client.tokens.create({ name: 'shop', grants });
@@ -38,7 +41,8 @@ describe('quorate cluster rotate-key', () => {
       'the job',
       async () => (await readFile(tokenFile, 'utf8').catch(() => '')).trim() || null,
     );
-    const [oldKey, oldToken] = [await keyOf(first), await first.readSecret('join.token')];
+    const oldKey = await keyOf(first);
+    const oldToken = await first.readSecret('join.token');
 
     const env = { QUORATE_URL: (await cluster().urls())[1] ?? '', QUORATE_TOKEN: await cluster().adminToken() };
     const ofTeam = await runQuorate(['cluster', 'rotate-key'], { env: { ...env, QUORATE_TOKEN: teamToken } });

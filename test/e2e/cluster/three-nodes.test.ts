@@ -128,7 +128,9 @@ describe('three nodes', () => {
     const other = await cluster()
       .node(2)
       .api.http.post('/v1/jobs', { ...spec, name: 'other' }, { headers });
-    expect([first.status, again.status, other.status]).toEqual([201, 200, 409]);
+    expect(first.status).toBe(201);
+    expect(again.status).toBe(200);
+    expect(other.status).toBe(409);
     expect(again.json<{ id: string }>().id).toBe(first.json<{ id: string }>().id);
     expect(other.json<{ code: string }>().code).toBe('idempotencyConflict');
   });

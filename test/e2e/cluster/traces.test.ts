@@ -15,7 +15,8 @@ interface Span {
 }
 
 const SECRET = 'key-of-the-collector';
-const [TRACE, CALLER] = ['a'.repeat(32), 'b'.repeat(16)];
+const TRACE = 'a'.repeat(32);
+const CALLER = 'b'.repeat(16);
 const LISTEN = ['--http', '--p2p', '--grpc'].flatMap((flag) => [flag, '127.0.0.1:0']);
 
 it('exports the jobs of members and workers once, in the trace of their submitter', async () => {
@@ -40,7 +41,8 @@ it('exports the jobs of members and workers once, in the trace of their submitte
   const site = { place: () => ({ prefix: [], env, socketPath: null }), listen: () => LISTEN };
   const cluster = await TestCluster.start({ size: 1, site });
   onTestFinished(() => cluster.close());
-  const [leader, worker] = [cluster.node(0), await cluster.launchWorker()];
+  const leader = cluster.node(0);
+  const worker = await cluster.launchWorker();
   const follower = await cluster.join();
   await cluster.runnerOf(worker);
 

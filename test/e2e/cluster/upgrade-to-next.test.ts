@@ -62,7 +62,8 @@ describe('a cluster that is upgraded to a version with a new field, command and 
     expect(await runQuorate(['backup', backup], { env, program: next })).toMatchObject({ code: 0 });
     cluster().end();
 
-    const [restored, member] = [cluster().add(), cluster().add()];
+    const restored = cluster().add();
+    const member = cluster().add();
     for (const node of [restored, member]) Object.assign(node, { program: next, token: env.QUORATE_TOKEN });
     const restore = ['restore', backup, '--data', restored.dataDir];
     expect(await runQuorate(restore)).toMatchObject({ code: 4, stderr: expect.stringContaining('wrongVersion') });

@@ -69,7 +69,8 @@ describe('whatever is shown can be typed', needs('chromium'), () => {
   beforeAll(async () => {
     [browser, site] = await Promise.all([launchBrowser(), openSite(cluster())]);
     const { admin, team } = site;
-    const [project, build] = ['shop', randomUUID()];
+    const project = 'shop';
+    const build = randomUUID();
     await publish(site, build, [targetEvent('//cart')]);
     const worker = (await admin.runners.list()).find((one) => one.worker !== undefined);
     objects = {

@@ -123,7 +123,8 @@ function testAreas(areas: readonly { readonly name: string; readonly area: Area 
   if (nodes === 1) return;
 
   it('continues when the leader is killed, also where it has served the page', async () => {
-    const [leader, [follower]] = [await cluster().leader(), await cluster().followers()];
+    const leader = await cluster().leader();
+    const [follower] = await cluster().followers();
     const [atLeader = '', atFollower = ''] = await Promise.all(
       [leader, follower].map(async (node) => (await node?.requireFile())?.http),
     );

@@ -46,7 +46,8 @@ describe(
     const { certificateFile, keyFile } = makeCertificate(temp.path);
     const tls = ['--http-tls-cert', certificateFile, '--http-tls-key', keyFile];
     const cluster = useCluster({ size: 1, flags: [...tls, ...LONG_LEASE, '--label', 'member=yes'] });
-    let [address, token] = ['', ''];
+    let address = '';
+    let token = '';
 
     async function pushImage(name: string, programs: readonly string[]): Promise<void> {
       const root = join(temp.path, name);
@@ -72,7 +73,8 @@ describe(
       address = (await node.requireFile()).http;
       const grants = [{ projects: ['acme/web'], scopes: [...ROLES.submitter] }];
       ({ token } = await (await cluster().client(node)).tokens.create({ name: 'web', grants }));
-      const [place, folder] = [join(temp.path, 'place'), join(temp.path, 'w')];
+      const place = join(temp.path, 'place');
+      const folder = join(temp.path, 'w');
       for (const path of [place, folder]) mkdirSync(path);
       for (const path of [temp.path, cluster().folder]) chmodSync(path, 0o755);
       chownSync(folder, USER.uid, USER.uid);

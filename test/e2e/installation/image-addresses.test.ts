@@ -14,7 +14,8 @@ async function twoHosts() {
   const temp = await makeTempFolder('addresses');
   const lab = await Lab.open({ env: () => ({ ...environmentOfImage(), QUORATE_NO_RUNNER: 'true' }) });
   const add = (name: string) => new NodeProcess({ name, folder: join(temp.path, name), place: lab.place(name) });
-  const [first, second] = [add('first'), add('second')];
+  const first = add('first');
+  const second = add('second');
   onTestFinished(async () => {
     for (const node of [first, second]) node.destroy();
     await lab.close();

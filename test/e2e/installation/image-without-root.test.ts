@@ -16,7 +16,8 @@ describe('a node without root', needs('containers'), () => {
   beforeAll(async () => {
     temp = await makeTempFolder('rootless');
     await chmod(temp.path, 0o755);
-    const [place, folder] = [join(temp.path, 'place'), join(temp.path, 'node')];
+    const place = join(temp.path, 'place');
+    const folder = join(temp.path, 'node');
     for (const path of [place, folder]) await mkdir(path);
     await chown(folder, USER.uid, USER.uid);
     const registries = join(temp.path, 'registries.conf');
@@ -36,7 +37,8 @@ describe('a node without root', needs('containers'), () => {
   });
 
   it('pulls an image, runs jobs in it and keeps their outputs', async () => {
-    const [system, changes] = [join(temp.path, 'system'), join(temp.path, 'changes')];
+    const system = join(temp.path, 'system');
+    const changes = join(temp.path, 'changes');
     copyPrograms(['/bin/sh', '/usr/bin/id', '/bin/ls'], system);
     await mkdir(join(system, 'etc'));
     await writeFile(join(system, 'etc/removed'), '');

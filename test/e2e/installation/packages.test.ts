@@ -65,7 +65,8 @@ async function expectRunsJob(program: string): Promise<void> {
     expect((await run(program, ['run', '--', 'echo', 'hi'], { env: jobEnv })).stdout).toBe('hi\n');
     const page = await (await fetch(`http://${http}/ui/`)).text();
     const script = await fetch(`http://${http}${/src="(.*?)"/.exec(page)?.[1]}`);
-    expect([script.status, await script.text()]).toEqual([200, expect.stringContaining('/v1/')]);
+    expect(script.status).toBe(200);
+    expect(await script.text()).toEqual(expect.stringContaining('/v1/'));
     const inJob = ['run', '--command-line', '--env', 'PATH=/none', '--', 'quorate', 'version'];
     expect((await run(program, inJob, { env: jobEnv })).stdout).toContain(`quorate ${version} `);
   } finally {

@@ -58,7 +58,8 @@ describe('a malicious tree fails only the job that uses it', () => {
     const { api } = cluster().node(0);
     const job = await api.submit({ command: ['true'], inputs: { rootDigest: formatName(await make()) } });
     const end = await api.waitFinal(job.id);
-    expect([end.state, end.attempts.length]).toEqual(['failed', 1]);
+    expect(end.state).toBe('failed');
+    expect(end.attempts.length).toBe(1);
     expect(end.attempts[0]?.reason).toMatch(reason);
     await expectGoesOn();
   });

@@ -130,7 +130,8 @@ describe('an invalid job', () => {
       const file = join(cluster().folder, 'bad.json');
       await writeFile(file, JSON.stringify(spec()));
       const { code, stdout, stderr } = await quorate(['submit', '--file', file]);
-      expect([code, stdout]).toEqual([4, '']);
+      expect(code).toBe(4);
+      expect(stdout).toBe('');
       expect(stderr).toMatch(detail);
       expect(stderr).toContain(`(${expected.code})`);
     },

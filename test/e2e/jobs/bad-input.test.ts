@@ -60,7 +60,8 @@ describe('bad input over HTTP', () => {
 
   it('refuses a body that is not JSON', async () => {
     const answer = await cluster().node(0).api.http.send('POST', '/v1/jobs', { body: '{"command":' });
-    expect([answer.status, answer.json<Problem>().code]).toEqual([400, 'invalidRequest']);
+    expect(answer.status).toBe(400);
+    expect(answer.json<Problem>().code).toBe('invalidRequest');
   });
 
   it('accepts the valid lines around an invalid one in a batch, and answers in order', async () => {
@@ -89,7 +90,8 @@ describe('bad input over HTTP', () => {
     ['/v1/nothing', 404, 'notFound'],
   ])('answers GET %s with %i %s', async (path, status, code) => {
     const answer = await cluster().node(0).api.http.get(path);
-    expect([answer.status, answer.json<Problem>().code]).toEqual([status, code]);
+    expect(answer.status).toEqual(status);
+    expect(answer.json<Problem>().code).toEqual(code);
   });
 
   it('reports a command that was not found as the reason of the job', async () => {

@@ -66,7 +66,8 @@ describe('blobs of three nodes', () => {
     const bytes = randomBytes(300_000);
     await writeFile(path, bytes);
     const stored = await runQuorate(['blob', 'put', path], { env });
-    expect([stored.code, stored.stdout.trim()]).toEqual([0, hashOf(bytes)]);
+    expect(stored.code).toBe(0);
+    expect(stored.stdout.trim()).toEqual(hashOf(bytes));
     const stat = await runQuorate(['blob', 'stat', hashOf(bytes), '--json'], { env });
     expect(JSON.parse(stat.stdout)).toEqual({ hash: hashOf(bytes), size: 300_000 });
     const out = join(cluster().folder, 'out');
@@ -76,7 +77,8 @@ describe('blobs of three nodes', () => {
   it('are refused with a wrong hash or name, and interrupted uploads leave nothing', async () => {
     const node = cluster().node(0);
     const wrong = await request(node, 'PUT', `/v1/blobs/sha256/${'a'.repeat(64)}`, new Uint8Array(1000));
-    expect([wrong.status, ((await wrong.json()) as { code: string }).code]).toEqual([422, 'hashMismatch']);
+    expect(wrong.status).toBe(422);
+    expect(((await wrong.json()) as { code: string }).code).toBe('hashMismatch');
     for (const path of ['..%2f..%2fadmin.token', '%2e%2e/%2e%2e/node.key', 'A'.repeat(64), 'a'.repeat(63)]) {
       const response = await request(node, 'GET', `/v1/blobs/sha256/${path}`);
       expect([400, 404]).toContain(response.status);

@@ -42,7 +42,9 @@ function untilSucceeded(following: Following, job: string): Promise<true> {
 
 describe('the events of a cluster', () => {
   it('are the same at every node, and resume at another one when the first is killed', async () => {
-    const [node, first, other] = [cluster().node(0), cluster().node(1), cluster().node(2)];
+    const node = cluster().node(0);
+    const first = cluster().node(1);
+    const other = cluster().node(2);
     const options = { after: String((await first.api.cluster()).appliedIndex), labels: { run: 'kill' } };
     const [moving, staying] = await Promise.all([follow([first, other, node], options), follow([other], options)]);
     const spec = { command: ['true'], resources: { cpu: 0.1 }, constraints: [`host != ${first.name}`] };
@@ -59,7 +61,8 @@ describe('the events of a cluster', () => {
   });
 
   it('report a gap at a node that no longer has them, and continue with new ones', async () => {
-    const [node, restarted] = [cluster().node(0), cluster().node(1)];
+    const node = cluster().node(0);
+    const restarted = cluster().node(1);
     await cluster().restart(restarted);
     const following = await follow([restarted], { after: '1', kinds: ['job'] });
     await waitUntil('the gap', () => following.gaps.length > 0 || null);

@@ -27,7 +27,8 @@ async function fill(blobs: number): Promise<void> {
 it('inputs of jobs are never evicted; outputs are evicted last and then reported as gone', async () => {
   const { api } = cluster().node(0);
   const leave = { command: ['sh', '-c', 'head -c 1048576 /dev/urandom > out'], outputs: ['out'] };
-  const [awaited, forgotten] = [await api.submit(leave), await api.submit(leave)];
+  const awaited = await api.submit(leave);
+  const forgotten = await api.submit(leave);
   for (const { id } of [awaited, forgotten]) expect((await api.waitFinal(id)).state).toBe('succeeded');
 
   const input = new Uint8Array(randomBytes(MIB));
@@ -51,7 +52,8 @@ it('inputs of jobs are never evicted; outputs are evicted last and then reported
   };
   await leaveMore();
   const gone = await api.http.get(`/v1/jobs/${forgotten.id}/outputs/out`);
-  expect([gone.status, gone.json<Problem>().code]).toEqual([410, 'gone']);
+  expect(gone.status).toBe(410);
+  expect(gone.json<Problem>().code).toBe('gone');
 
   await writeFile(open, '');
   expect(await api.waitFinal(job.id)).toMatchObject({ state: 'succeeded' });

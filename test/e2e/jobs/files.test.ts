@@ -75,7 +75,8 @@ describe('the files of a job', () => {
       expect(await textOf(node, job, 'dist/a')).toBe('one\n');
     }
     const part = await at(2).http.get(`/v1/jobs/${job.id}/outputs/dist/run`, { headers: { range: 'bytes=1-' } });
-    expect([part.status, part.text]).toEqual([206, 'wo']);
+    expect(part.status).toBe(206);
+    expect(part.text).toBe('wo');
     const missing = await at(2).http.get(`/v1/jobs/${job.id}/outputs/reports/r.txt`);
     expect(missing.status).toBe(404);
   });
@@ -93,7 +94,8 @@ describe('the files of a job', () => {
     const folder = await tempFolder();
     for (const words of [[], ['-o', join(folder, 'back')], ['--attempt', '1', '-o', join(folder, 'back')]]) {
       const { code, stderr } = await quorate(1, ['get', id, ...words]);
-      expect([code, stderr]).toEqual([4, expect.stringMatching(/its outputs could not be kept: .*twice.* \(gone\)/)]);
+      expect(code).toBe(4);
+      expect(stderr).toEqual(expect.stringMatching(/its outputs could not be kept: .*twice.* \(gone\)/));
     }
     const download = downloadOutputs(await clientAt(1), id, join(folder, 'back'));
     await expect(download).rejects.toMatchObject({ code: 'gone' });
@@ -109,7 +111,8 @@ describe('the files of a job', () => {
   it('are passed from one job to the next, wherever they run', async () => {
     const compile = (name: string, node: number) =>
       at(node).submit({ command: ['sh', '-c', `echo ${name} > ${name}.o`], outputs: ['*.o'], ...on(node) });
-    const [a, b] = [await compile('a', 0), await compile('b', 1)];
+    const a = await compile('a', 0);
+    const b = await compile('b', 1);
     const link = await at(1).submit({
       command: ['sh', '-c', 'cat a.o deep/b.o > "$QUORATE_OUTPUTS/all"'],
       dependsOn: [{ job: a.id }, { job: b.id }],
@@ -202,7 +205,8 @@ describe('the files of a job', () => {
       items: unknown[];
       rootDigest: unknown;
     }>();
-    expect([items, rootDigest]).toEqual([[], null]);
+    expect(items).toEqual([]);
+    expect(rootDigest).toBeNull();
   });
 
   it('are downloaded together as an archive', async () => {

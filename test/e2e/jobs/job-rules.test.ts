@@ -101,7 +101,8 @@ describe('a group', () => {
     for (const line of await anyNode().submitBatch(specs)) expect(line).toHaveProperty('id');
     expectStatus(await anyNode().http.post(`/v1/groups/${id}/close`, {}), 200);
     const late = await anyNode().http.post(`/v1/groups/${id}/jobs`, { command: ['true'] });
-    expect([late.status, late.json<{ code: string }>().code]).toEqual([409, 'groupClosed']);
+    expect(late.status).toBe(409);
+    expect(late.json<{ code: string }>().code).toBe('groupClosed');
     expect((await finished(id)).counts).toMatchObject({ succeeded: 9, failed: 3, queued: 0, waiting: 0 });
     expect((await anyNode().jobs(`group=${id}&limit=100`)).items).toHaveLength(12);
   });

@@ -32,7 +32,8 @@ beforeAll(async () => {
 afterAll(() => temp.remove());
 
 async function makeNode(name: 'root' | 'rootless'): Promise<NodeProcess> {
-  const [place, folder] = [join(temp.path, `${name}-place`), join(temp.path, name)];
+  const place = join(temp.path, `${name}-place`);
+  const folder = join(temp.path, name);
   for (const path of [place, folder]) await mkdir(path);
   if (name === 'rootless') await chown(folder, USER.uid, USER.uid);
   const prefix = name === 'rootless' ? asUserWithoutRoot(place) : [];

@@ -136,9 +136,14 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
       const expected = runHere(path, made);
       const { state } = await node.api.waitFinal(id);
       const log = await node.api.logs(id);
-      if (end === 'killed')
-        expect([state, expected.startsWith(log), log.includes('--')]).toEqual(['failed', true, true]);
-      else expect([state, log]).toEqual(['succeeded', expected]);
+      if (end === 'killed') {
+        expect(state).toBe('failed');
+        expect(expected.startsWith(log)).toBe(true);
+        expect(log.includes('--')).toBe(true);
+      } else {
+        expect(state).toBe('succeeded');
+        expect(log).toEqual(expected);
+      }
       expect(await listOutputs(id)).toBe(runHere(path));
     }
   });

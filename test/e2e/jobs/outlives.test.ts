@@ -53,7 +53,9 @@ describe('a machine that is lost with its disk', () => {
       constraints: [`host == ${cluster().node(n % 3).name}`],
       resources: { cpu: 0.25 },
     }));
-    const [first, second, lost] = [cluster().node(0), cluster().node(1), cluster().node(2)];
+    const first = cluster().node(0);
+    const second = cluster().node(1);
+    const lost = cluster().node(2);
     const put = await putByClients([first, second, lost]);
     const lines = await first.api.submitBatch(specs);
     const ids = lines.map((line) => ('id' in line ? line.id : expect.fail(line.error.detail)));

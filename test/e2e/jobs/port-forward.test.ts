@@ -37,7 +37,8 @@ server.serve_forever()`;
 
 it('carries HTTP and 100 MB to a sandbox, but not for another team', needs('sandboxes', 'python'), async () => {
   await cluster().untilOffered('sandbox');
-  const [entry, ofJob] = [cluster().node(0), cluster().node(1)];
+  const entry = cluster().node(0);
+  const ofJob = cluster().node(1);
   const token = await entry.api.teamToken('forwarding');
   const team = await entry.withToken(token);
   const { id } = await team.submit({

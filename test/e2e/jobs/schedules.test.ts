@@ -48,7 +48,10 @@ async function expectEachSecondOnce(name: string): Promise<{ readonly fired: num
   expect(new Set(due).size, 'a second has two jobs').toBe(due.length);
   const first = (Math.floor(Date.parse(createdAt) / SECOND) + 1) * SECOND;
   const seconds = ((due.at(-1) ?? 0) - first) / SECOND + 1;
-  expect([fired, refused, skipped, missedCount]).toEqual([due.length, 0, 0, 'exact']);
+  expect(fired).toEqual(due.length);
+  expect(refused).toBe(0);
+  expect(skipped).toBe(0);
+  expect(missedCount).toBe('exact');
   expect(fired + missed, 'a second is neither fired nor counted').toBe(seconds);
   return { fired, missed };
 }

@@ -61,7 +61,9 @@ describe('the page about jobs that submit jobs', () => {
     const { id, stdout } = await runAsJob(await example('A parent that waits lends its processors'), { cpu: 0.1 });
     const { api } = cluster().node(0);
     const last = await api.waitFinal(stdout.trim());
-    expect([last.state, last.parent, await api.logs(last.id)]).toEqual(['succeeded', id, 'all parts have ended\n']);
+    expect(last.state).toBe('succeeded');
+    expect(last.parent).toEqual(id);
+    expect(await api.logs(last.id)).toBe('all parts have ended\n');
     expect(await statesOfChildren(id)).toEqual({ succeeded: 4 });
   });
 

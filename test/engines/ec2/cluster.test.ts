@@ -102,7 +102,8 @@ it('grows, backs off, recovers, loses a spot instance and returns to zero', { ti
   writeFileSync(join(folder, 'done'), '');
   for (const id of jobs) expect(await api().waitFinal(id)).toMatchObject({ state: 'succeeded' });
   await until('an empty pool', async () => Object.values((await shown()).machines).every((count) => count === 0));
-  expect([await cloud.alive(), ec2.launched.length]).toEqual([[], 4]);
+  expect(await cloud.alive()).toEqual([]);
+  expect(ec2.launched.length).toBe(4);
 });
 
 it('runs the first job of the guide while its first type is sold out', { timeout: 400_000 }, async () => {

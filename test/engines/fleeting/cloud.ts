@@ -47,7 +47,8 @@ export function buildPlugin(folder: string): string {
 export async function startSshd(folder: string): Promise<{ readonly port: number; readonly keyFile: string }> {
   const isAlone = Object.keys(networkInterfaces()).every((name) => name === 'lo');
   assert(isAlone, 'this test runs in a network namespace of its own: use scripts/test-engine');
-  const [hostKey, keyFile] = [join(folder, 'host-key'), join(folder, 'key')];
+  const hostKey = join(folder, 'host-key');
+  const keyFile = join(folder, 'key');
   for (const key of [hostKey, keyFile]) execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
   const address = await freeAddress();
   const options = [

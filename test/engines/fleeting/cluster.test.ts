@@ -59,7 +59,8 @@ it.each(['template', 'ssh'])(
     await grow();
     expect(group.created()).toHaveLength(2);
 
-    const [plugin, { manager }] = [group.pluginPid(), await shown()];
+    const plugin = group.pluginPid();
+    const { manager } = await shown();
     for (const node of cluster.nodes) if ((await node.requireFile()).nodeId === manager) await node.killNode();
     await waitUntil('the plugin to end with its member', () => (isAlive(plugin) ? null : true));
     await waitUntil('another plugin', () => isAlive(group.pluginPid()) || null, STEP);
@@ -73,7 +74,8 @@ it.each(['template', 'ssh'])(
     for (const id of jobs) expect(await api().waitFinal(id)).toMatchObject({ state: 'succeeded' });
     const isEmpty = async () => Object.values((await shown()).machines).every((count) => count === 0) || null;
     await waitUntil('an empty pool', isEmpty, STEP);
-    expect([group.instances().length, group.created().length]).toEqual([0, 4]);
+    expect(group.instances().length).toBe(0);
+    expect(group.created().length).toBe(4);
   },
 );
 

@@ -9,7 +9,8 @@ import { runScenario, SCENARIO } from '../../support/pools/scenario.ts';
 
 it('runs a pipeline in pilot jobs of Slurm, and leaves no file', SCENARIO, async () => {
   const folder = await programFolder();
-  const [node, outputFolder] = [join(folder, 'node'), join(folder, 'output')];
+  const node = join(folder, 'node');
+  const outputFolder = join(folder, 'output');
   const setup = `export TMPDIR=${node}; mkdir -p $TMPDIR`;
   const engine = { kind: 'slurm', program: [QUORATE], setup, outputFolder, listInterval: '1s' };
   await runScenario({

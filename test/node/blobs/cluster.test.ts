@@ -431,7 +431,8 @@ test('a member that is asked to hand over does so and reports how many blobs are
   const held = await Promise.all(blobs.map((bytes) => cluster.holders(nameOf(bytes))));
   expect(held.every((ids) => ids.some((id) => id !== leaver.id))).toBe(true);
   // What arrives later is copied before it is acknowledged.
-  const [late, batched] = [sample(97, 1000), sample(98, 1000)];
+  const late = sample(97, 1000);
+  const batched = sample(98, 1000);
   await put(leaver, late);
   await leaver.blobs.putMany([{ name: nameOf(batched), bytes: batched }], { keepUntil: null });
   expect(await leaver.blobs.figures()).toMatchObject({ copied: 2 });
@@ -456,7 +457,8 @@ test('full stores evict the same oldest blobs, although each has room after its 
   const blobs = Array.from({ length: 80 }, (_, number) => sample(number, 16_384));
   for (const bytes of blobs) await put(cluster.nodes[0]!, bytes);
   const copies = await Array.fromAsync(blobs, async (bytes) => (await cluster.holders(nameOf(bytes))).length);
-  expect([copies.slice(0, 40), copies.slice(-20)]).toEqual([Array(40).fill(0), Array(20).fill(2)]);
+  expect(copies.slice(0, 40)).toEqual(Array(40).fill(0));
+  expect(copies.slice(-20)).toEqual(Array(20).fill(2));
 });
 
 test('a full store keeps a blob whose other holder cannot confirm its copy', async () => {
@@ -483,7 +485,8 @@ describe('content of another registry', () => {
       chunks.push(bytes);
       registry.finish();
     }
-    expect([nameOf(Buffer.concat(chunks)), registry.requests.length]).toEqual([name, 1]);
+    expect(nameOf(Buffer.concat(chunks))).toEqual(name);
+    expect(registry.requests.length).toBe(1);
   });
 
   test('is fetched once for all members, also if one of them does not mirror it', async () => {

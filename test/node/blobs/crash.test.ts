@@ -124,7 +124,8 @@ test('a crash at any step of writing and rewriting a pack loses no acknowledged 
   const blobs = heldBlobs(8, 10_000);
   const kept = blobs.slice(0, 3);
   for (let cutAt = 0, wasCut = true; wasCut; cutAt += 1) {
-    const [folder, cut] = [await memoryFolder(), new CutDisk(cutAt)];
+    const folder = await memoryFolder();
+    const cut = new CutDisk(cutAt);
     let acknowledged = false;
     const work = async (): Promise<void> => {
       const crashed = await openStore(folder, { disk: cut.disk });
@@ -139,7 +140,8 @@ test('a crash at any step of writing and rewriting a pack loses no acknowledged 
     const store = await openStore(folder);
     await new FolderCheck({ store, disk: store.disk, logger: pino({ level: 'silent' }) }, BLOB_LIMITS).run();
     const found = (await store.readMany(blobs.map(({ name }) => name))).map((bytes) => bytes !== null);
-    expect([found.filter(Boolean).length, store.damaged]).toEqual([store.index.blobs, 0]);
+    expect(found.filter(Boolean).length).toEqual(store.index.blobs);
+    expect(store.damaged).toBe(0);
     if (acknowledged) expect(found.slice(0, kept.length)).toEqual([true, true, true]);
     expect(await filesIn(folder)).toHaveLength(store.index.packs.size);
     await store.close();

@@ -106,7 +106,8 @@ describe('an archive of logs', () => {
     const keys = [write(half), large, write(half), write('more')];
     const first = await archive(...keys);
     expect(first.logs.map(({ job }) => job)).toEqual([keys[0]?.job, keys[2]?.job]);
-    expect([first.left, first.large]).toEqual([[keys[3]], [large]]);
+    expect(first.left).toEqual([keys[3]]);
+    expect(first.large).toEqual([large]);
     expect((await archive(large)).logs).toMatchObject([{ job: large.job, stdout: STORE_LOGS_LIMITS.archiveBytes + 1 }]);
   });
 

@@ -56,12 +56,14 @@ test('an upload in parts becomes a blob, and its file is not copied', async () =
   expect(await uploads.append(id, 0, chunksOf(BYTES.subarray(0, 200_000)))).toBe(200_000);
   expect(await uploads.append(id, null, chunksOf(new Uint8Array(0)))).toBe(200_000);
   expect(await uploads.append(id, 200_000, chunksOf(BYTES.subarray(200_000)))).toBe(BYTES.length);
-  expect([await uploads.size(id), await store.stat(NAME)]).toEqual([BYTES.length, null]);
+  expect(await uploads.size(id)).toEqual(BYTES.length);
+  expect(await store.stat(NAME)).toBeNull();
   const [file] = await readdir(join(folder, 'incoming'));
   const { ino } = await stat(join(folder, 'incoming', file!));
   expect(await uploads.finish(id, NAME, KEPT)).toEqual({ size: BYTES.length, existed: false, copies: 1 });
   expect((await read(store, NAME)).equals(BYTES)).toBe(true);
-  expect([await filesIn(folder), (await stat(store.layout.pathOf(NAME))).ino]).toEqual([[NAME.hash], ino]);
+  expect(await filesIn(folder)).toEqual([NAME.hash]);
+  expect((await stat(store.layout.pathOf(NAME))).ino).toEqual(ino);
   await expect(uploads.size(id)).rejects.toMatchObject({ code: 'notFound' });
 });
 
@@ -137,7 +139,8 @@ test('what arrived before a source failed stays, and the upload continues there'
 
 test('appends to different uploads run at the same time, those to one upload do not', async () => {
   const { uploads } = await open({ limits: { uploadWaitMs: 10 } });
-  const [id, other] = [await uploads.begin(), await uploads.begin()];
+  const id = await uploads.begin();
+  const other = await uploads.begin();
   const { chunks, sent, goOn } = pausing(BYTES);
   const first = uploads.append(id, 0, chunks);
   await sent;
@@ -234,7 +237,8 @@ test('an upload that was idle for an hour is removed, but not during an append',
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const { folder, uploads } = await open();
-  const [id, idle] = [await uploads.begin(), await uploads.begin()];
+  const id = await uploads.begin();
+  const idle = await uploads.begin();
   const { chunks, sent, goOn } = pausing(BYTES);
   const append = uploads.append(id, 0, chunks);
   await sent;
@@ -254,7 +258,8 @@ test('nothing is left of an upload after a restart', async () => {
   await uploads.append(await uploads.begin(), 0, chunksOf(BYTES));
   await store.close();
   const again = await openStore(folder);
-  expect([await filesIn(folder), again.index.blobs]).toEqual([[], 0]);
+  expect(await filesIn(folder)).toEqual([]);
+  expect(again.index.blobs).toBe(0);
 });
 
 test('names the bytes of a source that is stored in one step', async () => {

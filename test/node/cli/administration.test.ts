@@ -175,7 +175,8 @@ describe('quorate runners, cluster, token, blob', () => {
     cli.api.handler = (_request, response) => answerJson(response, { token: 'qt_x' }, 201);
     const flags = ['--worker', '--pool', 'ci', '--project', 'a', '--uses', '2'];
     const { stdout, stderr } = await cli.quorate(['token', 'create', ...flags]);
-    expect([stdout, stderr]).toEqual(['qt_x\n', expect.stringMatching(/quorate worker --url http\S+ --token TOKEN\n/)]);
+    expect(stdout).toBe('qt_x\n');
+    expect(stderr).toEqual(expect.stringMatching(/quorate worker --url http\S+ --token TOKEN\n/));
     expect(JSON.parse(cli.api.requests[0]?.body ?? '').workers).toEqual({ pool: 'ci', projects: ['a'], uses: 2 });
   });
 
@@ -183,7 +184,8 @@ describe('quorate runners, cluster, token, blob', () => {
     cli.api.handler = (_request, response) => answerJson(response, { token: 'glrt-x' }, 201);
     const flags = ['--tag', 'linux', '--tag', 'zone=a=b', '--pool', 'ci', '--max-jobs', '3', '--wait', '1s'];
     const { code, stdout } = await cli.quorate(['token', 'create', '--gitlab-runner', ...flags]);
-    expect([code, stdout]).toEqual([0, 'glrt-x\n']);
+    expect(code).toBe(0);
+    expect(stdout).toBe('glrt-x\n');
     const labels = { linux: 'yes', zone: 'a=b', pool: 'ci' };
     expect(JSON.parse(cli.api.requests[0]?.body ?? '')).toEqual({
       name: 'cli',
@@ -214,14 +216,12 @@ describe('quorate runners, cluster, token, blob', () => {
     ];
     expect(await create('--role', 'submitter', '--project', 'a', ...limits, '--pool', 'x', '--pool', 'y')).toBe(0);
     const { queues, priority, isolation, images, secrets, pools } = JSON.parse(cli.api.requests.at(-1)!.body).grants[0];
-    expect([queues, priority, isolation, images, secrets, pools]).toEqual([
-      ['ci'],
-      9,
-      ['image'],
-      ['a/*'],
-      ['CI_*'],
-      ['x', 'y'],
-    ]);
+    expect(queues).toEqual(['ci']);
+    expect(priority).toBe(9);
+    expect(isolation).toEqual(['image']);
+    expect(images).toEqual(['a/*']);
+    expect(secrets).toEqual(['CI_*']);
+    expect(pools).toEqual(['x', 'y']);
     expect(await create('--scope', 'admin', '--pool', 'x')).toBe(2);
     expect(await create('--role', 'reader')).toBe(2);
     expect(await create('--role', 'operator', '--project', 'a')).toBe(2);
@@ -281,7 +281,8 @@ describe('quorate runners, cluster, token, blob', () => {
       }
     };
     const { code, stderr } = await cli.quorate(['blob', 'get', 'a'.repeat(64), '--token', 'qt_x']);
-    expect([code === 0, stderr]).toEqual([false, expect.stringContaining('the token has expired')]);
+    expect(code === 0).toBe(false);
+    expect(stderr).toEqual(expect.stringContaining('the token has expired'));
   });
 
   it('stores bytes under their hash and reads them back', async () => {
@@ -303,7 +304,8 @@ describe('quorate runners, cluster, token, blob', () => {
     expect(JSON.parse((await cli.quorate(['blob', 'stat', hash, '--json'])).stdout)).toEqual({ hash, size: 12 });
     cli.api.handler = (_request, response) => response.writeHead(404).end();
     const none = await cli.quorate(['blob', 'stat', hash]);
-    expect([none.code, none.stderr.includes('(notFound)')]).toEqual([4, true]);
+    expect(none.code).toBe(4);
+    expect(none.stderr.includes('(notFound)')).toBe(true);
     expect((await cli.quorate(['blob', 'stat', 'x'])).code).toBe(2);
   });
 

@@ -68,7 +68,8 @@ describe('an unknown command', () => {
     ['frob', "'frob'"],
   ])('%s is named, and nothing is sent', async (line, message) => {
     const { code, stderr } = await quorate(line);
-    expect([code, stderr.split('\n')[0]]).toEqual([2, `quorate: unknown command ${message} (usage)`]);
+    expect(code).toBe(2);
+    expect(stderr.split('\n')[0]).toBe(`quorate: unknown command ${message} (usage)`);
     expect(cli.api.requests).toEqual([]);
   });
 

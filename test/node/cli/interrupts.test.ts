@@ -53,7 +53,9 @@ function start(args: readonly string[], stdin: 'ignore' | 'open' = 'ignore') {
     stdio: [stdin === 'open' ? 'pipe' : 'ignore', 'pipe', 'pipe'],
   }) as ChildProcessByStdio<Writable | null, Readable, Readable>;
   child = started;
-  const [ready, exit, stderr] = [once(started.stdout, 'data'), once(started, 'exit'), text(started.stderr)];
+  const ready = once(started.stdout, 'data');
+  const exit = once(started, 'exit');
+  const stderr = text(started.stderr);
   return { started, ready, exit, stderr, interrupt: (signal: NodeJS.Signals = 'SIGINT') => started.kill(signal) };
 }
 

@@ -50,7 +50,8 @@ it.each([
 it('run fails once and names its job', async () => {
   respond(running, (_, response) => answerProblem(response, 503, 'noLeader'));
   const { code, stderr } = await cli.quorate(['run', '--', 'x']);
-  expect([code, stderr.match(/^quorate:/gm)?.length]).toEqual([3, 1]);
+  expect(code).toBe(3);
+  expect(stderr.match(/^quorate:/gm)?.length).toBe(1);
   expect(stderr).toContain(`job ${JOB_ID} may still be running`);
 });
 

@@ -87,7 +87,8 @@ describe('costs of the bundled `quorate run`', () => {
   JSON.stringify({ files: Object.keys(require.cache), builtIn: process.moduleLoadList })));`;
 
   it('are three requests on one connection, four files, and none of the slow modules of Node', async () => {
-    const [recorder, list] = [join(cli.folder, 'recorder.cjs'), join(cli.folder, 'loaded')];
+    const recorder = join(cli.folder, 'recorder.cjs');
+    const list = join(cli.folder, 'loaded');
     await writeFile(recorder, BUNDLE_RECORDER);
     const sockets = new Set();
     cli.api.handler = (request, response) => {

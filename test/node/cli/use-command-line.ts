@@ -19,7 +19,8 @@ export function useCommandLine(): FakeCommandLine {
       return cli.folder;
     },
     async quorate(args, stdin = '', env = {}) {
-      const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+      const stdout = new PassThrough();
+      const stderr = new PassThrough();
       const written = Promise.all([text(stdout), text(stderr)]);
       const context = {
         env: { QUORATE_URL: cli.api.url, QUORATE_TOKEN: 'qt_test', ...env },

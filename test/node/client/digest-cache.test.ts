@@ -13,7 +13,8 @@ const LATER = Date.now() + 24 * 60 * 60 * 1000;
 async function folderWithCache() {
   const files = { 'in/file': 'one', 'in/large': Buffer.alloc(SMALL_FOLDER_BYTES), other: 'two' };
   const { path, write } = await projectFolder(files);
-  const [folder, file] = [join(path, 'in'), join(path, 'in/file')];
+  const folder = join(path, 'in');
+  const file = join(path, 'in/file');
   for (const name of Object.keys(files)) utimesSync(join(path, name), 1, 1);
   const open = (now: number, of = folder) =>
     DigestCache.open({ env: { XDG_CACHE_HOME: path }, use: 'input', folder: of, now });

@@ -36,20 +36,24 @@ describe.each<[string, Fetch]>([
     });
     const response = await send(url, init({ method, headers: { accept: 'a/b' }, body }));
     expect(response).toMatchObject({ url, ok: false, status: 409, statusText: 'Conflict' });
-    expect([response.headers.get('X-Seen'), response.headers.get('x-none')]).toEqual([`${method} /path a/b`, null]);
+    expect(response.headers.get('X-Seen')).toBe(`${method} /path a/b`);
+    expect(response.headers.get('x-none')).toBeNull();
     expect(await response.text()).toBe('é€');
   });
 
   it('reads the refusal of a large batch of blobs that arrives before its end', async () => {
     const url = await serve((_request, response) => response.writeHead(401).end('who?'));
     const response = await send(`${url}/v1/blobs`, init({ method: 'POST', body: new Uint8Array(2 << 20) }));
-    expect([response.status, await response.text()]).toEqual([401, 'who?']);
+    expect(response.status).toBe(401);
+    expect(await response.text()).toBe('who?');
   });
 
   it('reads the headers of HEAD', async () => {
     const url = await serve((_request, response) => response.writeHead(200, { 'content-length': 7 }).end());
     const response = await send(url, init({ method: 'HEAD' }));
-    expect([response.ok, response.headers.get('content-length'), await response.text()]).toEqual([true, '7', '']);
+    expect(response.ok).toBe(true);
+    expect(response.headers.get('content-length')).toBe('7');
+    expect(await response.text()).toBe('');
   });
 
   it('reports a refused connection as unsent, and a closed one as lost', async () => {
@@ -75,7 +79,9 @@ describe.each<[string, Fetch]>([
   });
 
   it('fails with the reason of its signal, before and after the answer begins', async () => {
-    const [early, late, reason] = [new AbortController(), new AbortController(), new Error('no longer needed')];
+    const early = new AbortController();
+    const late = new AbortController();
+    const reason = new Error('no longer needed');
     const silent = await serve(() => early.abort(reason));
     await expect(send(silent, init({ signal: early.signal }))).rejects.toBe(reason);
     const endless = await serve((_request, response) => response.write('a'));

@@ -58,7 +58,9 @@ test('all that the cluster lacks of a folder is sent once', async () => {
   const reports: unknown[] = [];
   const onSent = (...report: unknown[]): number => reports.push(report);
   expect(await uploadTree(client, scanFolder(folder), { onSent })).toBe(formatName(root));
-  expect([stored, counts.blobs + counts.single, reports.at(-1)]).toEqual([new Set(names), 39, [39, 39]]);
+  expect(stored).toEqual(new Set(names));
+  expect(counts.blobs + counts.single).toBe(39);
+  expect(reports.at(-1)).toEqual([39, 39]);
 });
 
 test.each([1, 2, 3])('the refusal of batch %i ends the upload before its folders', async (batch) => {

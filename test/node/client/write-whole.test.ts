@@ -11,7 +11,8 @@ async function* bytes(...texts: string[]): AsyncGenerator<Uint8Array, void> {
 describe('a file that is written whole', () => {
   it('replaces the target of a link, not the link', async () => {
     const folder = tempDataDir();
-    const [file, link] = [join(folder, 'file'), join(folder, 'link')];
+    const file = join(folder, 'file');
+    const link = join(folder, 'link');
     await writeFile(file, 'before');
     await symlink(file, link);
     expect(await writeWhole(link, bytes('af', 'ter'))).toBe(5);

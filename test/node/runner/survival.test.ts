@@ -220,11 +220,13 @@ describe('the runner process', () => {
       mkdirSync(dataDir, { recursive: true });
       return dataDir;
     };
-    const [killed, living] = [deep(), deep()];
+    const killed = deep();
+    const living = deep();
     const { pid, supervisor } = await connectNode(killed);
     const survivor = await connectNode(living);
     const folderOf = (dataDir: string) => dirname(readRunnerFile(layoutOf(dataDir).lockFile)?.socket ?? '');
-    const [dead, alive] = [folderOf(killed), folderOf(living)];
+    const dead = folderOf(killed);
+    const alive = folderOf(living);
     await supervisor.close('keep');
     expect(existsSync(dead)).toBe(true);
     process.kill(pid, 'SIGKILL');
@@ -615,7 +617,8 @@ describe('the lock file of a runner', () => {
 
   test('is not mistaken for that of another process while it cannot be read', async () => {
     const path = join(tempDataDir(), 'runner.json');
-    const [mine, other] = [own(process.pid, 'a'), own(process.ppid, 'b')];
+    const mine = own(process.pid, 'a');
+    const other = own(process.ppid, 'b');
     acquireRunnerFile(path, mine);
     const withoutFiles = await createWithoutFiles();
     expect(withoutFiles(() => ownerOfRunnerFile(path, mine))).toBe('unknown');

@@ -2,8 +2,10 @@ import { createAllocator, loadLibc, RLIMIT_NOFILE } from '../../../node/runner/s
 
 /** Returns a function that calls another while this process cannot open any file. */
 export async function createWithoutFiles(): Promise<<Result>(action: () => Result) => Result> {
-  const [libc, allocate] = [await loadLibc(), await createAllocator()];
-  const [before, none] = [allocate(16), allocate(16)];
+  const libc = await loadLibc();
+  const allocate = await createAllocator();
+  const before = allocate(16);
+  const none = allocate(16);
   return (action) => {
     libc.getLimit(RLIMIT_NOFILE, before.address);
     before.bytes.copy(none.bytes);

@@ -22,7 +22,8 @@ function readyWith(isRegistered: boolean, kind: Obstacle['kind'] | null): boolea
 }
 
 it('a node is ready when its runner can isolate jobs as configured, also while earlier jobs run there', () => {
-  expect([readyWith(false, null), readyWith(true, null)]).toEqual([false, true]);
+  expect(readyWith(false, null)).toBe(false);
+  expect(readyWith(true, null)).toBe(true);
   expect([readyWith(false, 'missing'), readyWith(true, 'missing'), readyWith(true, 'probing')]).not.toContain(true);
 });
 

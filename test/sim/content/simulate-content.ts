@@ -28,7 +28,8 @@ export async function simulateContent({ seed, print }: RunOptions): Promise<RunR
   const chance = new Chance(seed);
   const loop = new EventLoop(() => {});
   const trace = new Trace(() => loop.now, print ?? null);
-  const [faults, tally] = [new Tally(), new Tally()];
+  const faults = new Tally();
+  const tally = new Tally();
   const world: World = { loop, chance, trace, faults, tally, profile: profileOf(seed, chance), phase: 'calm' };
   trace.write(JSON.stringify({ ...world.profile, limits: undefined }));
   using _ = useVirtualTimers(loop);

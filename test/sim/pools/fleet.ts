@@ -43,7 +43,10 @@ export interface Result {
 export function replay({ days, pipelines, boots }: Load, policy: Policy): Result {
   const ends = new Map<number, { readonly job: Queued; readonly machine: SimMachine }[]>();
   const waits: number[] = [];
-  let [requests, seconds, arrived, askAt] = [0, 0, 0, 0];
+  let requests = 0;
+  let seconds = 0;
+  let arrived = 0;
+  let askAt = 0;
   const fleet = {
     now: 0,
     machines: [] as SimMachine[],

@@ -6,7 +6,8 @@ import { fixed, pools, queueLength, taskscaler } from './policies.ts';
 const { values } = parseArgs({
   options: { seeds: { type: 'string', default: '3' }, days: { type: 'string', default: '7' } },
 });
-const [seeds, days] = [Number(values.seeds), Number(values.days)];
+const seeds = Number(values.seeds);
+const days = Number(values.days);
 if (![seeds, days].every((count) => Number.isInteger(count) && count > 0)) {
   throw new Error('--seeds and --days must be positive integers');
 }

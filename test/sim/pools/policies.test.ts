@@ -16,7 +16,8 @@ it.each([
   ['GitLab with a group per size', taskscaler({ groups: 'perSize', idleTime: 300, idleCount: 0, scaleFactor: 0 })],
   ['GitLab with shared machines', taskscaler({ groups: 'shared', idleTime: 60, idleCount: 0, scaleFactor: 0.5 })],
 ])('pools with the defaults make jobs wait less than %s, with fewer machine hours', (_, policy) => {
-  const [own, other] = [replay(DAY_OF_LOAD, pools()), replay(DAY_OF_LOAD, policy)];
+  const own = replay(DAY_OF_LOAD, pools());
+  const other = replay(DAY_OF_LOAD, policy);
   expect(own.meanWait).toBeLessThan(other.meanWait);
   expect(own.hours).toBeLessThan(other.hours);
 });

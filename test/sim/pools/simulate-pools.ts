@@ -23,7 +23,8 @@ export async function simulatePools({ seed, print }: RunOptions): Promise<RunRep
   const chosen = seed <= all.length ? all.slice(seed - 1, seed) : chance.shuffled(all).slice(0, chance.whole(1, 4));
   const loop = new EventLoop(() => {});
   const trace = new Trace(() => loop.now / 1000, print ?? null);
-  const [faults, tally] = [new Tally(), new Tally()];
+  const faults = new Tally();
+  const tally = new Tally();
   using _timers = useVirtualTimers(loop);
   using _clocks = useVirtualClocks(loop, START);
   const world = new DisturbedWorld((ms) => loop.sleep(ms), chance.fork());

@@ -54,7 +54,9 @@ export class RoomTree {
 
   #sum(node: number): void {
     const most = this.#most;
-    const [at, left, right] = [node * WIDTH, 2 * node * WIDTH, (2 * node + 1) * WIDTH];
+    const at = node * WIDTH;
+    const left = 2 * node * WIDTH;
+    const right = (2 * node + 1) * WIDTH;
     for (let i = 0; i < WIDTH; i += 1) most[at + i] = Math.max(most[left + i] as number, most[right + i] as number);
   }
 }

@@ -10,7 +10,8 @@ it('repeats a step after the given delays until it succeeds', async () => {
   const step = async () => (times.push(Date.now()) < 5 ? Promise.reject(new Error('busy')) : 'done');
   const result = retry(step, { delayMs: (_error, retries) => backoffMs(retries, { minMs: 10, maxMs: 40 }) });
   await vi.runAllTimersAsync();
-  expect([await result, times]).toEqual(['done', [0, 10, 30, 70, 110]]);
+  expect(await result).toBe('done');
+  expect(times).toEqual([0, 10, 30, 70, 110]);
 });
 
 it('throws the error at which it gives up', async () => {

@@ -34,7 +34,10 @@ test('admits work in order by its weight, and heavier work alone', async () => {
     }, jobs);
     return { done, resolve, reject };
   };
-  const [a, b, c, d] = [chunk('a', 6), chunk('b', 4), chunk('c', 5), chunk('d', 1)] as const;
+  const a = chunk('a', 6);
+  const b = chunk('b', 4);
+  const c = chunk('c', 5);
+  const d = chunk('d', 1);
   expect(submitted).toEqual(['a', 'b']);
   b.resolve();
   await b.done;
@@ -56,7 +59,9 @@ test('a caller that aborts takes no place, and a place is freed only once', asyn
   const semaphore = new Semaphore(1);
   const release = await semaphore.acquire();
   const stop = new AbortController();
-  const [aborted, second, third] = [semaphore.acquire(stop.signal), semaphore.acquire(), semaphore.acquire()];
+  const aborted = semaphore.acquire(stop.signal);
+  const second = semaphore.acquire();
+  const third = semaphore.acquire();
   stop.abort(new Error('left'));
   await expect(aborted).rejects.toThrow('left');
   release();

@@ -27,7 +27,8 @@ test('a task is stopped when its last caller leaves, and nobody joins it then', 
       await expect(result).rejects.toThrow('left');
     };
   }
-  const [leaveFirst, leaveSecond] = [join(), join()];
+  const leaveFirst = join();
+  const leaveSecond = join();
   await leaveFirst();
   expect(started.map(({ stop }) => stop.aborted)).toEqual([false]);
   await leaveSecond();

@@ -11,7 +11,8 @@ it('passes on a result or an error that comes in time, and leaves no timer or li
   const { signal } = new AbortController();
   expect(await withTimeout(Promise.resolve(1), 100, signal)).toBe(1);
   await expect(withTimeout(Promise.reject(new Error('broken')), 100, signal)).rejects.toThrow('broken');
-  expect([vi.getTimerCount(), getEventListeners(signal, 'abort')]).toEqual([0, []]);
+  expect(vi.getTimerCount()).toBe(0);
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
 });
 
 it('gives up after the time, and ignores a later rejection', async () => {
@@ -26,5 +27,6 @@ it('gives up when the signal aborts, or has aborted', async () => {
   const controller = new AbortController();
   const waiting = withTimeout(never, 100, controller.signal);
   controller.abort();
-  expect([await waiting, await withTimeout(never, 100, controller.signal)]).toEqual([TIMED_OUT, TIMED_OUT]);
+  expect(await waiting).toEqual(TIMED_OUT);
+  expect(await withTimeout(never, 100, controller.signal)).toEqual(TIMED_OUT);
 });

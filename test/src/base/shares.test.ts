@@ -44,7 +44,8 @@ describe('a limit that refuses', () => {
     const wanted = Array.from({ length: 46 }, (_, n): Holding => [`c/${n}`, 1]);
     expect([wanted.slice(1), wanted].map((some) => shares.hasRoom(1000, some))).toEqual([true, false]);
     const replaced = [1, -1].map((amount): Holding => ['a/x', amount]);
-    expect([shares.hasRoom(1000, replaced), shares.total]).toEqual([true, 1200]);
+    expect(shares.hasRoom(1000, replaced)).toBe(true);
+    expect(shares.total).toBe(1200);
   });
 
   it('refuses nothing below the limit, and never exceeds the reserve', () => {

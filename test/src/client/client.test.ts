@@ -295,7 +295,8 @@ describe('a client whose node cannot serve it', () => {
   const refusing = (code: string, rest = {}) => fake((_, response) => answerProblem(response, 503, code, rest));
 
   it('tries every address for each of several requests at once, and sends a streamed body again', async () => {
-    const [first, second] = [await refusing('blobUnavailable'), await refusing('blobUnavailable')];
+    const first = await refusing('blobUnavailable');
+    const second = await refusing('blobUnavailable');
     const ready = await fake((_request, response) => answerJson(response, { names: [], missing: [] }));
     const { blobs } = clientOf([first.url, second.url, ready.url], { busyMs: 0 });
     const round = () => [

@@ -53,7 +53,8 @@ it.each([403, 404])('waits out a page with %i at an address that has worked', as
 });
 
 it('uploads a blob in parts that are small enough to arrive, and waits for its copies', async () => {
-  let [offset, polls] = [0, 0];
+  let offset = 0;
+  let polls = 0;
   const { blobs } = behindProxy(({ body }, query) => {
     const size = (body as Blob | undefined)?.size ?? 0;
     if (size > MIB / 4) return null;

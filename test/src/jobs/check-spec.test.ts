@@ -202,5 +202,6 @@ it("accepts the name of the cluster's registry, which a member of 0.3.0 keeps ou
   expect(checkJobSpec({ command: ['x'], image })).toMatchObject({ image });
   const released = readFileSync(new URL('../../releases/aca5f1d3/surface/openapi.json', import.meta.url), 'utf8');
   const pattern = new RegExp(JSON.parse(/"pattern": (".*@sha256.*")/.exec(released)![1]!));
-  expect([pattern.test('example.com/team/app:1'), pattern.test(image)]).toEqual([true, false]);
+  expect(pattern.test('example.com/team/app:1')).toBe(true);
+  expect(pattern.test(image)).toBe(false);
 });

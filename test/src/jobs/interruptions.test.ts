@@ -95,7 +95,8 @@ it('keeps suspects apart that borrow in the same round', () => {
   join(2);
   join(3);
   for (const n of [2, 3]) end(n, 'planned');
-  expect([jobsAt(1), requested()]).toEqual([[1, 2], 1]);
+  expect(jobsAt(1)).toEqual([1, 2]);
+  expect(requested()).toBe(1);
 });
 
 it('still limits the planned ends on the machines of pools at level 5', () => {
@@ -158,7 +159,8 @@ it('gives a job that has outlasted its machine a new one', () => {
   replica.pass(60_000);
   end(1, 'planned');
   expect(replica.job(1).past[0]?.reason).toContain('the end of its lifetime');
-  expect([jobsAt(2), requested()]).toEqual([[], 1]);
+  expect(jobsAt(2)).toEqual([]);
+  expect(requested()).toBe(1);
   join(3, { remainingMs: 70_000 });
   expect(jobsAt(3)).toEqual([1]);
 });
@@ -173,7 +175,8 @@ it('does not count a machine as new that has aged while the job waited', () => {
   replica.pass(30_000);
   replica.system(ended(2, 1));
   place();
-  expect([jobsAt(2), requested()]).toEqual([[], 1]);
+  expect(jobsAt(2)).toEqual([]);
+  expect(requested()).toBe(1);
 });
 
 it('quotes an attempt that ended like the last one', () => {

@@ -95,7 +95,8 @@ describe('a retry', () => {
     ] as const) {
       expect(pause(times)).toBeGreaterThanOrEqual(whole / 2);
       expect(pause(times)).toBeLessThanOrEqual(whole);
-      expect([pause(times, { lostWith: 'runner' }), pause(times, {}, 'level1')]).toEqual([0, 0]);
+      expect(pause(times, { lostWith: 'runner' })).toBe(0);
+      expect(pause(times, {}, 'level1')).toBe(0);
     }
   });
 

@@ -25,7 +25,8 @@ function actionsOf(some: Partial<PoolInput>, pool = 'p'): string {
 }
 
 describe('decide', () => {
-  const [idle, busy] = [machineOf('idle'), machineOf('busy', {}, { jobs: 4 })];
+  const idle = machineOf('idle');
+  const busy = machineOf('busy', {}, { jobs: 4 });
   const starting = machineOf('new', { state: 'starting' });
   const draining = machineOf('old', { state: 'draining' });
   const short = { since: NOW, pace: { durationMs: 1000, running: 4 } };
@@ -96,7 +97,8 @@ describe('decide', () => {
       machines: [machineOf('new', { state, requestedAt: NOW })],
       waiting: [waitingOf(4, { pools: ['a', 'p'] })],
     };
-    expect([actionsOf(input, 'a'), actionsOf(input, 'p')]).toEqual([expected, '']);
+    expect(actionsOf(input, 'a')).toEqual(expected);
+    expect(actionsOf(input, 'p')).toBe('');
   });
 
   it('says why no machine comes, and when to decide again', () => {

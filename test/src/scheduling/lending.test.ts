@@ -202,23 +202,27 @@ describe('what cannot be lent', () => {
   const large = { resources: { cpu: 0.1, memory: 6 * GIB } };
 
   it('is explained, and ends the nested job after a while', () => {
-    const [replica, watch] = [clusterOf(1), new DeadlockWatch()];
+    const replica = clusterOf(1);
+    const watch = new DeadlockWatch();
     play(replica, job(1, large));
     play(replica, nested(2, 1, large));
     const why = `it needs memory, but the jobs in the way wait for nested jobs that cannot start: ${jobId(1)}`;
     expect(explain(replica.state, jobId(2))).toMatchObject({ deadlock: why });
     expect(isAllHeldByParents(replica.state)).toBe(true);
-    expect([watch.review(replica.state, 0), watch.review(replica.state, PATIENCE_MS - 1)]).toEqual([[], []]);
+    expect(watch.review(replica.state, 0)).toEqual([]);
+    expect(watch.review(replica.state, PATIENCE_MS - 1)).toEqual([]);
     replica.system(...watch.review(replica.state, PATIENCE_MS));
     expect(replica.job(2)).toMatchObject({ state: 'expired', reason: `deadlock: ${why}` });
   });
 
   it.each(['own', 'project'] as const)('is waited for by a child until its parent ends (access %s)', (access) => {
-    const [replica, watch] = [clusterOf(1), new DeadlockWatch()];
+    const replica = clusterOf(1);
+    const watch = new DeadlockWatch();
     play(replica, job(1, { ...large, access }));
     play(replica, job(2, { ...large, parent: jobId(1) }));
     expect(explain(replica.state, jobId(2))).toHaveProperty('deadlock');
-    expect([watch.review(replica.state, 0), watch.review(replica.state, 1e12)]).toEqual([[], []]);
+    expect(watch.review(replica.state, 0)).toEqual([]);
+    expect(watch.review(replica.state, 1e12)).toEqual([]);
     expect(play(replica, ended(1, 1))).toEqual([2]);
   });
 
@@ -249,7 +253,8 @@ describe('what cannot be lent', () => {
   });
 
   it('ends the jobs of one lender in a cycle, and none of a lender that only waits behind it', () => {
-    const [replica, watch] = [clusterOf(4), new DeadlockWatch()];
+    const replica = clusterOf(4);
+    const watch = new DeadlockWatch();
     play(replica, job(1, { resourceGroup: 'x' }), job(2, { resourceGroup: 'y' }), job(3));
     play(replica, nested(6, 3, { resourceGroup: 'x' }), nested(4, 1, { resourceGroup: 'y' }));
     play(replica, nested(5, 2, { resourceGroup: 'x' }));

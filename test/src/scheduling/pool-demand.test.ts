@@ -172,7 +172,8 @@ it('starts a machine for a job that avoids the idle one', () => {
 });
 
 it('measures durations from the assignment, also of jobs that began before its first round', () => {
-  const [replica, history] = [withPool(), new PoolHistory()];
+  const replica = withPool();
+  const history = new PoolHistory();
   const paceAt = (ms: number) => inputWithMachine(replica, ms, history).waiting[0]?.pace;
   play(replica, register(M, I1, amounts({ cpuMilli: 8000 })));
   play(replica, ...jobs(9), ...[1, 2, 3, 4, 5, 6].map((n) => assign(n, 1, M)));
@@ -189,7 +190,8 @@ it.each<[Partial<RunnerRecord>, string]>([
   [{ worker: { name: 'm', pool: 'p', endsAt: START + 30_000 } }, 'they end 30s after they join'],
   [{ worker: { name: 'm', pool: 'p', projects: ['b'] } }, 'their token is not for all projects'],
 ])('starts no more machines for a job that the real ones do not take (%#)', (offer, message) => {
-  const [replica, history] = [withPool(), new PoolHistory()];
+  const replica = withPool();
+  const history = new PoolHistory();
   replica.local(...jobs(1, { constraints: ['zone == a'], timeout: '1m' }));
   join(replica, 'm', offer);
   const refusal = { request: 0, mismatch: expect.stringContaining(message) };

@@ -52,7 +52,8 @@ const owners: fc.Arbitrary<readonly Owner[]> = fc.oneof(
     .map((count) => Array.from({ length: count }, (_, n) => ({ queue: 'q', project: `p${n}`, weight: 1, part: 1 }))),
   fc.array(weight, { minLength: 2, maxLength: 4 }).map((weights) =>
     weights.map((own, n) => {
-      const [queue, project] = [`invented${n}`, `p${n}`];
+      const queue = `invented${n}`;
+      const project = `p${n}`;
       return { queue, project, weight: own, weightOf: 'project', part: 1 } as const;
     }),
   ),

@@ -87,7 +87,8 @@ export const PROMISES = {
         if (waitingOf.some((waiting) => waiting === 0)) return;
         for (const [a, { weight }] of owners.entries()) {
           for (const [b, other] of owners.entries()) {
-            const [held, its] = [runningOf(takenBy, a), runningOf(takenBy, b)];
+            const held = runningOf(takenBy, a);
+            const its = runningOf(takenBy, b);
             const isFair = (held - 1) / weight <= its / other.weight + 1e-9;
             ensure(isFair, 'shares are fair', () => `${held} for ${weight}, ${its} for ${other.weight} at ${nowMs}`);
           }

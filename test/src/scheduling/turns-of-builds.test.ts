@@ -164,7 +164,8 @@ describe('the builds of a project', () => {
   it('start every job once, and in the same order whether there is one round or many', () => {
     fc.assert(
       fc.property(fc.array(anyJob, { maxLength: 30, size: 'max' }), (specs) => {
-        const [atOnce, oneByOne] = [new Machine(64), new Machine(64)];
+        const atOnce = new Machine(64);
+        const oneByOne = new Machine(64);
         atOnce.submit(...specs);
         oneByOne.submit(...specs);
         const started = atOnce.round();

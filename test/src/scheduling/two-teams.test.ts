@@ -34,7 +34,8 @@ const GIB = 2 ** 30;
 /** The settings and tokens of the manual. It throws for an option that it does not know. */
 function commandsOfRecipe(): Command[] {
   const block = fencedBlocks('docs/operations/tokens.md').find(({ text }) => text.includes('> team-b.token'));
-  const [one, many] = [{ type: 'string' }, { type: 'string', multiple: true }] as const;
+  const one = { type: 'string' } as const;
+  const many = { type: 'string', multiple: true } as const;
   const options = { name: one, role: one, project: many, queue: many, 'max-queued': one, 'max-storage': one };
   return [...(block?.text ?? '').matchAll(/^quorate (project set|token create) ([^>\n]*)/gm)].map(([, kind, rest]) => {
     const args = (rest ?? '').replaceAll("'", '').trim().split(' ');

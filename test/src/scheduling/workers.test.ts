@@ -85,7 +85,8 @@ describe.each([3, 100])('with %i workers', (count) => {
     const others = Array.from({ length: 20 }, (_, n) => submit(10 + n, { spec: { project: `a${n}` } }));
     fleet.apply(...others, submit(1, { spec: { project: 'b' } }));
     fleet.schedule();
-    expect([fleet.runnerOf(10), fleet.runnerOf(1)]).toEqual([null, worker(1)]);
+    expect(fleet.runnerOf(10)).toBeNull();
+    expect(fleet.runnerOf(1)).toEqual(worker(1));
   });
 
   it('a job with a short timeout passes an equal one for which no worker has time', () => {
@@ -242,7 +243,8 @@ it('the indexes agree with a comparison of all workers while these and their job
     );
   };
   for (let n = 0; n < 120; n += 1) join(n);
-  let [submitted, waited] = [0, 0];
+  let submitted = 0;
+  let waited = 0;
   for (let step = 0; step < 60; step += 1) {
     fleet.at += 7000;
     const live = [...state.jobs.values()].filter(isLive).filter(() => random() < 0.05);

@@ -20,7 +20,8 @@ describe('loading the state', () => {
     const state = new ClusterState(STATE_LAYERS);
     for (const record of withJobsOfAllKinds().disk.values()) loadRecord(state, record);
     expect(state.counts).toEqual({ waiting: 1, queued: 2, assigned: 0, running: 0 });
-    expect([state.queue.size, state.due.size]).toEqual([2, 2]);
+    expect(state.queue.size).toBe(2);
+    expect(state.due.size).toBe(2);
   });
 
   it('restores the derived data for any order of the records', () => {

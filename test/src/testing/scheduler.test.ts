@@ -209,10 +209,8 @@ describe('a test that fails', () => {
 
   it('is retried on the same machine once the other one has left', () => {
     const scheduler = new Scheduler({ tests: testsOf('a') });
-    const [first, second] = [
-      { id: '1', machine: '1', pool: '' },
-      { id: '2', machine: '2', pool: '' },
-    ];
+    const first = { id: '1', machine: '1', pool: '' };
+    const second = { id: '2', machine: '2', pool: '' };
     for (const worker of [first, second]) scheduler.join(worker);
     scheduler.finish(scheduler.next(first, 0)!, exited('a', 'a'), 1);
     expect(scheduler.next(first, 1)).toBeNull();
@@ -415,7 +413,8 @@ describe('the tests of a unit', () => {
           const crash = isNamed && done < ids.length && { hasFailed: true as const, unfinished: { test: ids[done]! } };
           return { ...exited(ids.slice(0, done), 'e'), end, ...crash };
         });
-        expect([conclusion, cases.some(({ verdict }) => verdict === 'notRun')]).toEqual(['failed', false]);
+        expect(conclusion).toBe('failed');
+        expect(cases.some(({ verdict }) => verdict === 'notRun')).toBe(false);
       }),
     );
   });
@@ -484,7 +483,8 @@ describe('the strategies', () => {
     const [first, same, other] = [1, 1, 2].map(
       (seed) => play('abcdefgh', { batching: isolate(), sorting: randomOrder(seed) }).log,
     );
-    expect([first === same, first === other]).toEqual([true, false]);
+    expect(first === same).toBe(true);
+    expect(first === other).toBe(false);
   });
 
   it.each([1, 2, 3])(

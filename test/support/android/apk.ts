@@ -50,7 +50,9 @@ export function buildManifest(contents: ApkContents): Buffer {
 export function buildDex(classes: Readonly<Record<string, ApkClass>>): Buffer {
   let dex = Buffer.alloc(112);
   const append = (bytes: Buffer): number => (dex = Buffer.concat([dex, bytes])).length - bytes.length;
-  const [strings, types, methods]: [Buffer[], Buffer[], Buffer[]] = [[], [], []];
+  const strings: Buffer[] = [];
+  const types: Buffer[] = [];
+  const methods: Buffer[] = [];
   const text = (value: string): number =>
     strings.push(words(append(Buffer.of(...leb128(value.length), ...Buffer.from(value), 0)))) - 1;
   const type = (name: string): number => types.push(words(text(`L${name.replaceAll('.', '/')};`))) - 1;

@@ -42,8 +42,10 @@ export class FakeTerminal extends PassThrough {
   }
 
   #take(part: string): void {
-    if (part === '\n') [this.#row, this.#column] = [this.#row + 1, 0];
-    else if (part === '\r') this.#column = 0;
+    if (part === '\n') {
+      this.#row = this.#row + 1;
+      this.#column = 0;
+    } else if (part === '\r') this.#column = 0;
     else if (part.startsWith('\u001b')) this.#control(part.slice(2));
     else {
       this.#put(part);

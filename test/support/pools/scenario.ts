@@ -69,7 +69,8 @@ async function play(stage: Stage): Promise<void> {
   await twoBusyMachines(admin, stage.pool, pipeline);
   // The pipeline's job lends its processor to one of the workers.
   const [kept, reclaimed] = (await machines()).toSorted((a, b) => b.jobs - a.jobs);
-  expect([kept?.jobs, reclaimed?.jobs]).toEqual([2, 1]);
+  expect(kept?.jobs).toBe(2);
+  expect(reclaimed?.jobs).toBe(1);
   expect(await stage.inEngine()).toHaveLength(2);
   reached('the pool has grown to two machines, and tests run on both');
 
@@ -113,7 +114,8 @@ async function play(stage: Stage): Promise<void> {
 }
 
 async function printJobs(stage: Stage): Promise<void> {
-  const [urls, token] = [await stage.urls(), stage.adminToken];
+  const urls = await stage.urls();
+  const token = stage.adminToken;
   const env = { QUORATE_URL: urls.join(), QUORATE_TOKEN: token };
   for (const { id } of (await new QuorateClient({ urls, token }).jobs.list()).items) {
     for (const command of ['status', 'logs']) {

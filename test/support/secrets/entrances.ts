@@ -215,7 +215,8 @@ export const ENTRANCES: Readonly<Record<string, (site: Site) => Promise<void>>> 
 
   async 'identity tokens'({ canaries, api, env }) {
     const { publicKey, privateKey } = await generateKeyPair('ES256');
-    const [issuer, audience] = ['https://sso.invalid', 'quorate'];
+    const issuer = 'https://sso.invalid';
+    const audience = 'quorate';
     const keys = { keys: [await exportJWK(publicKey)] };
     const body = JSON.stringify({ issuer, audience, keys, rules: [{ claims: { sub: 'jane' }, role: 'admin' }] });
     expectStatus(await api.http.send('PUT', '/v1/identity-providers/sso', { body }), 200, 201);

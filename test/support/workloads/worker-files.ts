@@ -41,7 +41,8 @@ export async function expectCleanRetries(
   const starts = suite.shared.read('clean starts').trim().split('\n');
   expect(starts).toEqual([starts[0], starts[0], starts[0]]);
   expect(Object.keys(files).map((path) => readFileSync(at(path), 'utf8'))).toEqual(Object.values(files));
-  expect([existsSync(at('made')), existsSync(at('node_modules/p/new'))]).toEqual([false, false]);
+  expect(existsSync(at('made'))).toBe(false);
+  expect(existsSync(at('node_modules/p/new'))).toBe(false);
   const [attachment] = suite.report().batches[0]?.attachments ?? [];
   expect(attachment).toEqual({ name: 'made/closed/log.txt', path: 'attachments/1/made/closed/log.txt' });
   expect(readFileSync(at(`.quorate-test/${attachment?.path}`), 'utf8')).toBe('log\n');

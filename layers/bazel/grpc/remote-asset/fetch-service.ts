@@ -47,7 +47,8 @@ export function fetchService(dependencies: FetchDependencies): ServiceRegistrati
 
 /** Downloads files into blobs. A file that is already stored is not requested again. */
 function fetchHandlers({ host, sections, hosts }: FetchDependencies): Handlers<typeof Fetch.method> {
-  const [web, files] = [new WebFiles(hosts), new FetchedFiles(host)];
+  const web = new WebFiles(hosts);
+  const files = new FetchedFiles(host);
   return {
     async fetchBlob({ instanceName, qualifiers, digestFunction, timeout, ...request }, { signal, identity }) {
       if (hosts.length === 0) throw new Rejection('notSupported', 'this node does not fetch files: see --allow-fetch');

@@ -162,7 +162,8 @@ function sourcesOf({ git_info: git }: ReceivedJob): { readonly sources: Sources;
   if (!git?.repo_url) return { sources: { kind: 'none' }, password: null };
   const url = URL.parse(git.repo_url);
   if (url === null) throw new Rejection('invalidRequest', 'git_info.repo_url is not a URL');
-  const [user, password] = [decodeURIComponent(url.username), decodeURIComponent(url.password)];
+  const user = decodeURIComponent(url.username);
+  const password = decodeURIComponent(url.password);
   if (password !== '') Object.assign(url, { username: '', password: '' });
   const { ref, sha, depth } = git;
   const sources = {

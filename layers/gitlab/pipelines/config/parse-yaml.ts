@@ -181,7 +181,9 @@ function* lexLeniently(source: string): Generator<string, void> {
 function* lexUntilCut(source: string, start: number): Generator<string, number | null> {
   /** The lexemes since `heldOffset`, which wait until all brackets are closed. */
   const held: string[] = [];
-  let [heldOffset, offset, depth] = [start, start, 0];
+  let heldOffset = start;
+  let offset = start;
+  let depth = 0;
   let isText = false;
   // A lexer that continues a document must not announce a new one.
   for (const lexeme of new Lexer().lex(source.slice(start)).drop(start === 0 ? 0 : 1)) {

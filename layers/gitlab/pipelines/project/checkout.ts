@@ -106,7 +106,8 @@ export class Checkout implements AsyncDisposable {
 
   /** The paths that changed since the merge base with a ref. @throws Rejection `notFound` */
   async changesSince(ref: string): Promise<readonly string[]> {
-    const [base, snapshot] = [await this.baseWith(ref), await this.snapshot()];
+    const base = await this.baseWith(ref);
+    const snapshot = await this.snapshot();
     if (base !== null && snapshot !== null) return snapshot.changesSince(base);
     const problem = `the ref ${ref} does not exist in ${this.folder}`;
     throw new Rejection('notFound', (await this.isShallow()) ? `${problem}: ${SHALLOW_ADVICE}` : problem);
@@ -114,7 +115,8 @@ export class Checkout implements AsyncDisposable {
 
   /** The paths that differ from a commit, which need not be an ancestor. Null: the repository lacks that commit. */
   async differenceTo(ref: string): Promise<readonly string[] | null> {
-    const [other, snapshot] = [await commitOf(this.folder, ref), await this.snapshot()];
+    const other = await commitOf(this.folder, ref);
+    const snapshot = await this.snapshot();
     return other === null || snapshot === null ? null : snapshot.changesSince(other);
   }
 

@@ -140,7 +140,8 @@ async function hasManyObjects(checkout: Checkout): Promise<boolean> {
  * that as in a plain fetch, and a filter spares it the trees and files.
  */
 async function fetchRefs(copy: string, source: string, wanted: readonly string[]): Promise<void> {
-  const [config, packs] = [join(copy, '.git/config'), join(copy, '.git/objects/pack')];
+  const config = join(copy, '.git/config');
+  const packs = join(copy, '.git/objects/pack');
   const settings = await readFile(config);
   // A filter needs a remote with a name. Git must not fetch missing objects from it on demand: from a shallow source, each
   // such fetch starts another one without end. Only those fetches use the program of the remote.

@@ -68,7 +68,8 @@ export class Snapshot implements Repository {
     );
     if (isInside !== 'true' || (prefix !== '' && (await askGit(folder, ['check-ignore', '.'])) !== null)) return null;
     const scratch = await temporaryFolder(cleanup);
-    const [index, objects] = [join(scratch, 'index'), join(scratch, 'objects')];
+    const index = join(scratch, 'index');
+    const objects = join(scratch, 'objects');
     const [isSparse] = await Promise.all([
       askGit(folder, ['config', '--bool', 'core.sparseCheckout']),
       copyIndex(resolve(folder, ownIndex), index),

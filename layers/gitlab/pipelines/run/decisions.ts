@@ -88,7 +88,8 @@ export function resetJobs(before: PipelineState, after: PipelineState): readonly
 }
 
 function withNextGeneration(decisions: Decisions, jobs: readonly JobState[]): Decisions {
-  const [retried, played] = [{ ...decisions.retried }, { ...decisions.played }];
+  const retried = { ...decisions.retried };
+  const played = { ...decisions.played };
   for (const { path, generation, view, playedWith, resetWith } of jobs) {
     if (view === null) continue;
     const key = hashJobPath(path);
@@ -100,7 +101,8 @@ function withNextGeneration(decisions: Decisions, jobs: readonly JobState[]): De
 
 /** Withdraws the plays of the manual jobs among those that are retried. */
 function withManualJobsReset(decisions: Decisions, jobs: readonly JobState[]): Decisions {
-  const [played, reset] = [{ ...decisions.played }, { ...decisions.reset }];
+  const played = { ...decisions.played };
+  const reset = { ...decisions.reset };
   for (const job of jobs) {
     const key = hashJobPath(job.path);
     const play = played[key];

@@ -138,7 +138,8 @@ export class JobStarter {
 
   #fromOtherPipelines({ pipelineNeeds }: ScriptJob, variables: Variables): readonly JobState[] {
     return pipelineNeeds.flatMap((need) => {
-      const [id, name] = [variables.expand(need.pipeline), variables.expand(need.job)];
+      const id = variables.expand(need.pipeline);
+      const name = variables.expand(need.job);
       const found = allPipelines(this.#run.state())
         .find((one) => new Variables(one.variables.predefined).expand('$CI_PIPELINE_ID') === id)
         ?.jobs.find(({ planned, status }) => planned.name === name && status === 'success');

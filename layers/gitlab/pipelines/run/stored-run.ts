@@ -67,7 +67,10 @@ export class StoredRun {
     if (found < Object.values(group.counts).reduce((sum, count) => sum + count, 0)) {
       throw new Rejection('gone', `the cluster no longer has all jobs of the pipeline ${group.id}`);
     }
-    if (group.index >= this.#group.index) [this.#group, this.#decisions] = [group, decisions];
+    if (group.index >= this.#group.index) {
+      this.#group = group;
+      this.#decisions = decisions;
+    }
   }
 
   async reloadJob(id: string): Promise<void> {

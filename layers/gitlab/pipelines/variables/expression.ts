@@ -80,7 +80,8 @@ function parseOperation(tokens: string[], level: number): Term {
     const operate = operators[tokens[0] ?? ''];
     if (operate === undefined) return term;
     tokens.shift();
-    const [left, right] = [term, parseOperation(tokens, level + 1)];
+    const left = term;
+    const right = parseOperation(tokens, level + 1);
     term = (variables) => operate(left(variables), () => right(variables));
   }
 }

@@ -77,7 +77,8 @@ export class Steps {
 
   /** @throws StepFailed */
   async setUp(workspace: Workspace, signal: AbortSignal): Promise<void> {
-    const [{ setup: script }, { device }] = [this.#options, this.#framework];
+    const { setup: script } = this.#options;
+    const { device } = this.#framework;
     if (script !== undefined) await this.#runSetup('--setup', workspace, { script }, signal);
     if (device !== undefined) await this.#runSetup('the installation', workspace, device.install, signal);
   }
@@ -278,12 +279,15 @@ export class Steps {
       await using listing = waiting;
       listing.select(this.#framework.select?.(tests) ?? '', this.#options);
       const outcome = await this.#follow(listing, request);
-      const [before, after] = [await listedUnits(await listing.paused()), await listedUnits(await listing.ended)];
+      const before = await listedUnits(await listing.paused());
+      const after = await listedUnits(await listing.ended);
       const error = 'the command started the framework again, and those tests did not run';
       return after.length > before.length ? { ...outcome, error } : outcome;
     }
     if (request.isRetry) await workspace.reset(signal);
-    const [step, mask, decoder] = [this.#framework.run(tests), this.#options.secrets.streamMask(), new TextDecoder()];
+    const step = this.#framework.run(tests);
+    const mask = this.#options.secrets.streamMask();
+    const decoder = new TextDecoder();
     const show = (bytes: Uint8Array): void => request.onOutput(decoder.decode(bytes, { stream: true }));
     const onOutput = step.showsOutput && ((chunk: Uint8Array): void => show(mask.push(Buffer.from(chunk))));
     await using running = new RunningStep(workspace, step, { ...this.#options, signal, onOutput });

@@ -161,7 +161,8 @@ export class ReturnedFiles {
     mask: Mask,
   ): Promise<ReadonlyMap<string, string>> {
     await using temporary = await mkdtempDisposable(join(tmpdir(), 'quorate-files-'));
-    const [fetched, originals] = [join(temporary.path, 'new'), join(temporary.path, 'old')];
+    const fetched = join(temporary.path, 'new');
+    const originals = join(temporary.path, 'old');
     const wanted: { remote: string; path: string; source: string; isInProject: boolean }[] = [];
     for (const remote of new Set([...named, ...changed.map((path) => posix.join(files.project, path))])) {
       const isInProject = !remote.startsWith(`${files.out}/`);

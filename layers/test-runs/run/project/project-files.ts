@@ -169,7 +169,8 @@ function chooseIgnored(
   const { root, folder, site, command, framework, workers, jobSecrets } = request;
   const isPreparedThere = site === 'cluster' && workers.prepare !== undefined;
   const inProject = (path: string): string => relative(root, resolve(folder, path));
-  const [installed, words] = [(framework.installed ?? []).map(inProject), command.filter((word) => word.includes('/'))];
+  const installed = (framework.installed ?? []).map(inProject);
+  const words = command.filter((word) => word.includes('/'));
   const used = isPreparedThere ? [] : [...installed, ...words.map(inProject)];
   const isRebuilt = (path: string): boolean => {
     const builder = builderOf(join(root, path));

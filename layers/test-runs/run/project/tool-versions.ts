@@ -42,7 +42,8 @@ export class ToolVersions {
   /** @param output what `script` has printed on the machine */
   async differences(output: string): Promise<readonly string[]> {
     const here = await this.#here;
-    const [[ownZone, path = ''], [zone]] = [here.split('\n'), output.split('\n')];
+    const [ownZone, path = ''] = here.split('\n');
+    const [zone] = output.split('\n');
     const [own, other] = [here, output].map((text) => this.#tool?.version.exec(text)?.[1]);
     const isCopied = copyOf(this.#request.files.corrections.places, path) !== null;
     const notices: string[] = [];

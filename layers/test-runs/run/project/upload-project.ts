@@ -76,7 +76,8 @@ export async function listBytecode(request: WorkFolderRequest, listed: Entries, 
 }
 
 function isCurrent(pyc: string, source: string): boolean {
-  const [header, { mtimeMs, size }] = [Buffer.from(readSmallFile(pyc, PYC.end)), lstatSync(source)];
+  const header = Buffer.from(readSmallFile(pyc, PYC.end));
+  const { mtimeMs, size } = lstatSync(source);
   const has = (offset: number, value: number): boolean => header.readUInt32LE(offset) === value;
   return has(PYC.flags, 0) && has(PYC.time, Math.floor(mtimeMs / 1000)) && has(PYC.size, size);
 }

@@ -89,7 +89,8 @@ async function listRepositories(
 ): Promise<readonly ScannedEntry[]> {
   const copies = await Array.fromAsync(files.repositories, async ({ path, isIncluded }) => {
     const objects = site === 'local' ? 'borrowed' : isIncluded ? 'all' : 'limited';
-    const [folder, scratch] = [join(files.root, dirname(path)), await mkdtemp(join(temporary, 'git-'))];
+    const folder = join(files.root, dirname(path));
+    const scratch = await mkdtemp(join(temporary, 'git-'));
     const entries = await copyHistory({ folder, objects, scratch, env, signal }).catch((error: unknown) => {
       if (!(error instanceof Rejection)) throw error;
       signal.throwIfAborted();

@@ -45,7 +45,8 @@ export function maskNames(one: CaseReport, secrets: Secrets): CaseReport {
 
 /** Masks texts and attributes after decoding them, so that no escape or encoding hides a secret. Comments are dropped. */
 export async function maskXml(content: AsyncIterable<Uint8Array>, texts: MaskedTexts): Promise<MaskedXml> {
-  const [decoded, raw] = [new ObservedMask(texts), new ObservedMask(texts)];
+  const decoded = new ObservedMask(texts);
+  const raw = new ObservedMask(texts);
   const writer = new MaskingWriter(decoded);
   async function* observed(): AsyncGenerator<Uint8Array, void> {
     for await (const chunk of content) {

@@ -118,10 +118,8 @@ export function fileEntry(path: string, digest: Digest): TreeEntry {
 /** A case that exceeds a chunk first loses output, and then attempts. Failed ones are kept longest. */
 function lineOf(one: TestCaseView): string {
   const { suite, name, pool, file, attempts } = one;
-  const [names, byImportance] = [
-    { suite: clipName(suite), name: clipName(name), pool: clipName(pool), file: file && clipName(file) },
-    attempts.toSorted((a, b) => Number(b.status === 'failed') - Number(a.status === 'failed')),
-  ];
+  const names = { suite: clipName(suite), name: clipName(name), pool: clipName(pool), file: file && clipName(file) };
+  const byImportance = attempts.toSorted((a, b) => Number(b.status === 'failed') - Number(a.status === 'failed'));
   for (let length: number = LIMITS.testOutputLength, count = attempts.length; ;) {
     const kept = new Set(byImportance.slice(0, count));
     const shown = attempts.filter((attempt) => kept.has(attempt));

@@ -123,7 +123,8 @@ export class RunRecorder {
   }
 
   async #keepRecording(): Promise<void> {
-    const [{ signal }, { pollMs, updateMs }] = [this.#stop, this.#times];
+    const { signal } = this.#stop;
+    const { pollMs, updateMs } = this.#times;
     const began = performance.now();
     let updatedAt = began;
     while (!signal.aborted && this.#run !== 'off') {

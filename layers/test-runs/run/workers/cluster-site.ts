@@ -55,7 +55,8 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const listing = client.runners.list({ signal }).catch(nullOn('forbidden'));
   const wanted = { ...common, ...services, resources };
   const layOutMachines = async (): Promise<Layout> => {
-    const [platforms, listed] = [await platformsFor(client, wanted, request), await listing];
+    const platforms = await platformsFor(client, wanted, request);
+    const listed = await listing;
     return listed === null
       ? layOutUnlisted(platforms[0] ?? null, request)
       : layOut([...listed, ...addableMachines(platforms)], request);

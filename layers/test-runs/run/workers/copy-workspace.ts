@@ -191,7 +191,8 @@ exit "$_code"`;
   }
 
   async mirror(folder: string): ReturnType<Workspace['mirror']> {
-    const [out, mirrored] = [`${this.#step}/out`, this.#mirrored];
+    const out = `${this.#step}/out`;
+    const mirrored = this.#mirrored;
     if (mirrored === null) return null;
     const grown = [...(listingOf((await this.#control.run(listFolder(out))).toString()) ?? [])]
       .filter(([path, { kind }]) => kind === 'file' && !/^(?:coverage|final)/.test(path))
@@ -209,7 +210,8 @@ exit "$_code"`;
   }
 
   async reset(signal: AbortSignal): Promise<void> {
-    const [start, current] = [this.#inScope(this.#start), this.#inScope(this.#current)];
+    const start = this.#inScope(this.#start);
+    const current = this.#inScope(this.#current);
     const isFolder = (listing: Listing, path: string): boolean => listing.get(path)?.kind === 'directory';
     const surplus = differing(current, start).filter((path) => !(isFolder(start, path) && isFolder(current, path)));
     const lacking = differing(start, current).filter((path) => start.get(path)?.kind !== 'other');

@@ -101,7 +101,8 @@ export function lastOutputOf(services: readonly Service[], folder: string): stri
 function readLastLines(path: string, count: number): string {
   const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
   if (size === 0) return '';
-  const [fd, bytes] = [openSync(path, 'r'), Buffer.alloc(Math.min(size, LOG_BYTES))];
+  const fd = openSync(path, 'r');
+  const bytes = Buffer.alloc(Math.min(size, LOG_BYTES));
   try {
     const text = bytes.toString('utf8', 0, readSync(fd, bytes, { position: size - bytes.length }));
     const lines = text.replace(/\n$/, '').split('\n');

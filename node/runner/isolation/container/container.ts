@@ -44,7 +44,8 @@ const NO_GPUS = 'this machine does not have enough GPUs for containers: /etc/cdi
 const FIRST_FILE = 3;
 
 /** As glibc and container engines number the real-time signals. */
-const [RTMIN, RTMAX] = [34, 64];
+const RTMIN = 34;
+const RTMAX = 64;
 
 export interface ContainerDependencies {
   readonly runtime: ContainerRuntime;
@@ -252,7 +253,8 @@ function makeCertificateFolder(folder: string): SharedPath {
 
 /** The containers of a job share its network, so all names lead to the loopback interface. */
 function networkFiles(folder: string, names: readonly string[]): readonly SharedPath[] {
-  const [hosts, resolver] = [`${folder}/hosts`, `${folder}/resolv.conf`];
+  const hosts = `${folder}/hosts`;
+  const resolver = `${folder}/resolv.conf`;
   writeFileSync(hosts, hostsFileOf(names));
   const text = readResolver();
   writeFileSync(resolver, resolverInside(text) ?? text);
@@ -279,7 +281,9 @@ function hasTerminal({ env }: Pick<EnteringProcess, 'env'>): boolean {
 
 /** Why the container of the job could not be started; null if it was. An end if that is the fault of the machine. */
 export function failureIn(folder: string, network: Pick<JobNetwork, 'problem'>): string | AttemptEnd | null {
-  const [unprepared, failure, log] = [`${folder}/unprepared`, `${folder}/failure`, `${folder}/log`];
+  const unprepared = `${folder}/unprepared`;
+  const failure = `${folder}/failure`;
+  const log = `${folder}/log`;
   const problem = existsSync(`${folder}/${JOB}.pid`) ? null : network.problem();
   if (problem !== null) return machineUnable(`this machine could not create its network: ${problem}`);
   if (existsSync(unprepared)) {

@@ -77,7 +77,8 @@ function gpusIn(path: string): readonly GpuDevice[] {
  * partitions of a GPU all have its file, besides their own.
  */
 function overlap(a: GpuDevice, b: GpuDevice): boolean {
-  const [first, second] = [deviceFilesOf(a), deviceFilesOf(b)];
+  const first = deviceFilesOf(a);
+  const second = deviceFilesOf(b);
   if (first.size > 0 && second.size > 0) return first.isSubsetOf(second) || second.isSubsetOf(first);
   const asAll = ({ name }: GpuDevice) => name.replace(/=.*/, ALL);
   return a.name === b.name || a.name === asAll(b) || b.name === asAll(a);

@@ -56,7 +56,8 @@ export async function sealProgram(path: string): Promise<SealedProgram> {
     if (found !== null && found !== version) {
       const next = copy();
       if (current !== null) closeSync(current);
-      [version, current] = [found, next];
+      version = found;
+      current = next;
     }
     return current === null ? path : `/proc/self/fd/${current}`;
   };

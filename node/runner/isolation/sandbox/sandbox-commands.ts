@@ -8,7 +8,10 @@ import { becomeUser, type JobAccount, NSENTER, withVariables } from '../users/jo
 const INSIDE = ['--mount', '--pid', '--ipc', '--uts', '--cgroup'];
 const SHELL = '/bin/sh';
 /** The descriptors of the files that the launcher opens. */
-const [SECCOMP, NETWORK_FD, SANDBOX_FD, JOB_FD] = ['3', '4', '5', '6'];
+const SECCOMP = '3';
+const NETWORK_FD = '4';
+const SANDBOX_FD = '5';
+const JOB_FD = '6';
 
 /**
  * Comes after the filter of system calls: in its own user namespace the job could otherwise trace a process that has none

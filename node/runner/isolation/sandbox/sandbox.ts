@@ -37,7 +37,8 @@ export interface SandboxDependencies {
 
 const NAMESPACES = words('--unshare-pid --unshare-ipc --unshare-uts --unshare-cgroup-try');
 /** The descriptors at which bwrap finds its files, in the order of `LaunchRequest.files`. */
-const [ARGUMENTS, SECCOMP] = ['3', '4'];
+const ARGUMENTS = '3';
+const SECCOMP = '4';
 /** That of the first file of the network, if it has some. */
 const NETWORK = 5;
 const TMP = '/tmp';

@@ -100,7 +100,8 @@ export function selectSubordinateIds(
   { uid, name }: { readonly uid: number; readonly name: string },
   tables: { readonly users: string; readonly groups: string },
 ): SubordinateIds | string {
-  const [users, groups] = [parseTable(tables.users), parseTable(tables.groups)];
+  const users = parseTable(tables.users);
+  const groups = parseTable(tables.groups);
   const isOwn = ({ owner }: Entry): boolean => owner === name || owner === String(uid);
   const found = { users: withoutOverlap(users.filter(isOwn)), groups: withoutOverlap(groups.filter(isOwn)) };
   if (countIds(found.users) >= IDS_MIN && countIds(found.groups) >= IDS_MIN) return found;

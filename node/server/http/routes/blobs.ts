@@ -49,7 +49,8 @@ export function blobRoutes(blobs: ServedBlobs): readonly Route[] {
       };
     }),
     handle(putBlobPart, async ({ params, query: { size, ...position }, raw, identity }) => {
-      const [digest, project] = [{ ...blobName('sha256', params.hash), size }, shareHolder(identity)];
+      const digest = { ...blobName('sha256', params.hash), size };
+      const project = shareHolder(identity);
       const part = { ...position, digest, owner: `project ${project}`, project, keepUntil: null };
       return json(await blobs.putPart(part, readChunks(raw)));
     }),

@@ -44,7 +44,8 @@ function lineRoutes(core: Core, followers: SharedLimit): readonly Route[] {
     input: RouteInput<{ readonly id: JobId }, { readonly attempt?: number | undefined }, unknown>,
     read: (log: AttemptLog, signal: AbortSignal) => Promise<View>,
   ): Promise<Answer<View>> {
-    const [holder, signal] = [shareHolder(input.identity), input.signal()];
+    const holder = shareHolder(input.identity);
+    const signal = input.signal();
     followers.take(holder);
     try {
       return json(await read(await core.logs.find(input.params.id, input.query.attempt ?? null, signal), signal));

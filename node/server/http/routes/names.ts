@@ -123,7 +123,8 @@ export async function expectContent(
 async function expectTree(blobs: ReadBlobs, root: WantedBlob): Promise<number> {
   const folders = new TreeFolders((name) => readDirectory(blobs, name));
   let files: Digest[] = [];
-  let [bytes, entries] = [0, 0];
+  let bytes = 0;
+  let entries = 0;
   for await (const entry of walkTree(root, folders)) {
     if (entry.kind === 'file') {
       bytes += entry.digest.size;

@@ -74,7 +74,8 @@ export class ScheduleService {
       .filter((name) => cursor === null || (name.name !== cursor && scopedNameKey(name) > cursor))
       .toSorted((a, b) => (scopedNameKey(a) < scopedNameKey(b) ? -1 : 1));
     const page = rest.slice(0, limit);
-    const [last, next] = [page.at(-1), rest[limit]];
+    const last = page.at(-1);
+    const next = rest[limit];
     const items = page.map((name) => this.#view(this.#find(name), 1));
     if (last === undefined || next === undefined) return { items, nextCursor: null };
     // Members of version 0.2 accept only a name. While there are any, names are unique.

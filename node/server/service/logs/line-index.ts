@@ -89,7 +89,8 @@ export class LineIndex {
   }
 
   #positionOf(line: number): number {
-    let [low, high] = [0, this.#blocks.length];
+    let low = 0;
+    let high = this.#blocks.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       const { firstLine = 0, lines = 0 } = this.#blocks[middle] ?? {};

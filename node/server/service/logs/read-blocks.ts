@@ -39,7 +39,8 @@ function* windowsOf(blocks: readonly Block[]): Generator<readonly Block[], void>
     bytes += block.end - block.start;
     if (bytes < WINDOW_BYTES) continue;
     yield window;
-    [window, bytes] = [[], 0];
+    window = [];
+    bytes = 0;
   }
   yield window;
 }
@@ -50,9 +51,11 @@ async function readPart(
   window: readonly Block[],
 ): Promise<{ readonly start: number; readonly bytes: Buffer }> {
   const stored = window.filter((block) => block.stream === stream && block.bytes === undefined);
-  const [first, last] = [stored[0], stored.at(-1)];
+  const first = stored[0];
+  const last = stored.at(-1);
   if (first === undefined || last === undefined) return { start: 0, bytes: Buffer.alloc(0) };
-  const [start, end] = [Math.min(first.start, last.start), Math.max(first.end, last.end)];
+  const start = Math.min(first.start, last.start);
+  const end = Math.max(first.end, last.end);
   const pieces: Uint8Array[] = [];
   let at = start;
   for await (const { offset, data } of log.read(stream, {

@@ -78,7 +78,8 @@ export async function copyHardLinks(folder: string, listing: Listing): Promise<L
   const result = new Map(listing);
   for (const [path, stats] of listing) {
     if (!isHardLinked(stats)) continue;
-    const [file, parent] = [join(folder, path), dirname(path)];
+    const file = join(folder, path);
+    const parent = dirname(path);
     const copy = join(folder, parent, randomUUID());
     const { mode, mtime } = lstatSync(dirname(file));
     chmodSync(dirname(file), FOLDER_MODE);

@@ -121,7 +121,9 @@ export class MemberRequests {
   /** @returns a function that waits after a failure and chooses the next member, or throws if that is of no use */
   retries(patienceMs = this.#options.patienceMs ?? PATIENCE_MS): (error: unknown) => Promise<void> {
     let hasTime: (() => boolean) | undefined;
-    let [count, refusals, used] = [0, 0, this.#addresses.current];
+    let count = 0;
+    let refusals = 0;
+    let used = this.#addresses.current;
     return async (error) => {
       if (!(error instanceof Fault)) throw error;
       // The size depends on the job, so another machine would not help.
@@ -134,7 +136,8 @@ export class MemberRequests {
       // The job shows why it waits, and then asks the next member.
       if (error.code === 'blobUnavailable' || error.code === 'bucketUnavailable') throw error;
       await sleep(backoffMs(count, PAUSES) * Math.random());
-      [count, used] = [count + 1, this.#addresses.current];
+      count += 1;
+      used = this.#addresses.current;
     };
   }
 }

@@ -120,7 +120,8 @@ export class MemberSession {
     });
     let replacements = 0;
     while ((this.#open = await dialer.next()) !== null) {
-      const [connection, url] = [this.#open, addresses.current.base];
+      const connection = this.#open;
+      const url = addresses.current.base;
       try {
         await this.#greet(connection, url);
         this.#isRemoved = false;

@@ -57,7 +57,8 @@ export const newWorkers: Workload = {
     const spec = { command: ['test', '-s', '0/0'], inputs: await upload(cluster, cluster.node(1), makeTree(setting)) };
     return async () => {
       await settle();
-      const [stopOwn, stopOther] = [await watch(cluster), await watch(uninvolved)];
+      const stopOwn = await watch(cluster);
+      const stopOther = await watch(uninvolved);
       await loadAtOnce(async () =>
         runJob(cluster, (await cluster.launchWorker({ program, place: BACKGROUND })).name, spec),
       );

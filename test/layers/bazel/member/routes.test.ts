@@ -24,7 +24,8 @@ function events(value: string): Buffer {
 
 /** A build that began at a level, in a cluster that has level 3 now. Its first pack ends inside an event. */
 async function serveBuild(level: 2 | 3) {
-  const [core, blobs] = [new FakeCore(), new FakeBlobs()];
+  const core = new FakeCore();
+  const blobs = new FakeBlobs();
   const stored = events('hunter2');
   const packs = [stored.subarray(0, 1001), stored.subarray(1001)].map((bytes) => {
     blobs.add(bytes);

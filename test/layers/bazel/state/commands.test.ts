@@ -57,11 +57,9 @@ describe('the record of an invocation', () => {
     replica.at += 1;
     replica.local(noteInvocation('build-0', 1, 2), noteInvocation('new', 0, 1));
     const { invocations } = replica.state.of(BazelTables);
-    expect([invocations.size, invocations.has('build-0'), invocations.has('new')]).toEqual([
-      limitOf(replica.state, 'invocations'),
-      true,
-      true,
-    ]);
+    expect(invocations.size).toEqual(limitOf(replica.state, 'invocations'));
+    expect(invocations.has('build-0')).toBe(true);
+    expect(invocations.has('new')).toBe(true);
     expect(invocations.has('build-1')).toBe(false);
   });
 });

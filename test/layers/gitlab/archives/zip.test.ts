@@ -31,7 +31,8 @@ interface RawEntry {
 
 /** An archive of one entry, without the checks that a library makes. */
 function rawZip({ name, data = 'x', mode = 0o100644, method = 0, checksum }: RawEntry): Buffer {
-  const [nameBytes, bytes] = [Buffer.from(name, 'latin1'), Buffer.from(data, 'latin1')];
+  const nameBytes = Buffer.from(name, 'latin1');
+  const bytes = Buffer.from(data, 'latin1');
   const shared = Buffer.alloc(26);
   shared.writeUInt16LE(method, 4);
   shared.writeUInt32LE(checksum ?? crc32(bytes), 10);
@@ -58,7 +59,8 @@ async function tempFolder(): Promise<string> {
 
 async function extract(entry: RawEntry): Promise<string> {
   const folder = await tempFolder();
-  const [archive, to] = [join(folder, 'zip'), join(folder, 'to')];
+  const archive = join(folder, 'zip');
+  const to = join(folder, 'to');
   await writeFile(archive, rawZip(entry));
   await mkdir(to);
   await unzip(archive, to, { maxBytes: 10_000, tooLarge: () => new Error('too large') });

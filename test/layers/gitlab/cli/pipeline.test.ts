@@ -127,7 +127,8 @@ describe('a dry run', () => {
         'a: {script: x, rules: [if: $CI], variables: {B: $CI_COMMIT_BEFORE_SHA/$CI_MERGE_REQUEST_DIFF_BASE_SHA}}',
     });
     const seen = async (...flags: string[]) => (await planOf('-C', path, ...flags)).jobs[0]!.variables!['B'];
-    const [base, none] = [commit(), '0'.repeat(40)];
+    const base = commit();
+    const none = '0'.repeat(40);
     git('switch', '--create', 'work');
     const [pushed, parent] = [commit(), commit(), commit()];
     expect(await seen()).toBe(`${none}/`);

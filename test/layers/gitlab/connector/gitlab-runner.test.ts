@@ -433,7 +433,8 @@ it('accepts as many jobs as the further machines of a pool hold, and none for a 
   gitlab.add(['true']);
   replica.local({ kind: 'pausePool', name: 'ci', mode: 'pause' });
   cluster.lead();
-  expect([await settled(), cluster.problem]).toEqual([0, null]);
+  expect(await settled()).toBe(0);
+  expect(cluster.problem).toBeNull();
   replica.local({ kind: 'pausePool', name: 'ci', mode: 'resume' });
   await waitUntil('a job', () => [...replica.state.queue.all()][0] ?? null, { everyMs: 1 });
   await settled();

@@ -100,7 +100,9 @@ describe.each([undefined, 'sh'])('the script of a job in the shell %s', (shell) 
       step(['echo $CI_JOB_STATUS'], { name: 'after_script' }),
     ];
     const { status, lines } = await run({ steps, variables: [variable('RUNNER_SCRIPT_TIMEOUT', '1s')] }, shell);
-    expect([status, lines.at(-2), lines.includes('never')]).toEqual([124, 'timedout', false]);
+    expect(status).toBe(124);
+    expect(lines.at(-2)).toBe('timedout');
+    expect(lines.includes('never')).toBe(false);
   });
 
   it('names what it ignores', async () => {
@@ -315,7 +317,8 @@ it('only the server can mark a job as one of a protected ref', () => {
   const labelsOf = (job: Parameters<typeof translate>[0]) =>
     translate(job, { ...CONNECTION, template: { access: 'project' } }).spec.labels;
   expect(labelsOf({ git_info: { protected: true } })).toHaveProperty(['ref.protected'], 'true');
-  const [yes, no] = [variable('CI_COMMIT_REF_PROTECTED', 'true'), variable('CI_COMMIT_REF_PROTECTED', 'false')];
+  const yes = variable('CI_COMMIT_REF_PROTECTED', 'true');
+  const no = variable('CI_COMMIT_REF_PROTECTED', 'false');
   expect(labelsOf({ variables: [yes] })).toHaveProperty(['ref.protected'], 'true');
   for (const job of [{}, { variables: [no, yes] }, { git_info: { protected: false }, variables: [yes] }])
     expect(labelsOf(job)).not.toHaveProperty(['ref.protected']);

@@ -57,7 +57,8 @@ describe('the threads of pipelines', () => {
 
   it('find out which of the pipelines at work has stalled the thread', async () => {
     const { drive } = setUp({ stallMs: 1000 });
-    const [culprit, innocent] = [drive('stall'), drive('wait')];
+    const culprit = drive('stall');
+    const innocent = drive('wait');
     await expect(culprit.ended).rejects.toThrow(/pipelineStallMs/);
     await innocent.waits(3);
     expect(await innocent.finish()).toMatchObject({ status: 'success' });

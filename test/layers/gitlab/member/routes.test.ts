@@ -21,8 +21,10 @@ describe('pipelines', () => {
       json: { record: RECORD, secrets: { [ownSecret(1)]: VALUE } },
       headers: { 'idempotency-key': 'k' },
     };
-    const [first, again] = [await ask('POST', '/v1/pipelines', request), await ask('POST', '/v1/pipelines', request)];
-    expect([first.status, again.status]).toEqual([201, 200]);
+    const first = await ask('POST', '/v1/pipelines', request);
+    const again = await ask('POST', '/v1/pipelines', request);
+    expect(first.status).toBe(201);
+    expect(again.status).toBe(200);
     const { id } = pipelineView.strict().parse(first.json());
     expect((await ask('GET', `/v1/pipelines/${id}`)).json()).toEqual(again.json());
     expect((await ask('GET', '/v1/secrets')).json()).toMatchObject({ items: [] });

@@ -24,7 +24,8 @@ describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => 
     const folder = await makeTempFolder('gitlab');
     onTestFinished(() => folder.remove());
     const cwd = folder.path;
-    const [own, applets] = [join(cwd, 'own'), join(cwd, 'applets')];
+    const own = join(cwd, 'own');
+    const applets = join(cwd, 'applets');
     for (const path of [own, applets]) mkdirSync(path);
     if (shell === 'busybox') execFileSync(shell, ['--install', '-s', applets]);
     if (cp !== '') writeFileSync(join(own, 'cp'), `#!/bin/sh\n${cp}\nexec /bin/cp "$@"`, { mode: 0o755 });
@@ -44,12 +45,14 @@ describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => 
   it('does not wait for the timers of its steps', async () => {
     const variables = ['RUNNER_SCRIPT_TIMEOUT', 'RUNNER_AFTER_SCRIPT_TIMEOUT'].map((key) => ({ key, value: '30s' }));
     const { status, read } = await run({ variables, afterScript: ['echo $CI_JOB_STATUS >status'] });
-    expect([status, read('builds/group/app/status')]).toEqual([0, 'success\n']);
+    expect(status).toBe(0);
+    expect(read('builds/group/app/status')).toBe('success\n');
   });
 
   it('fails if git cannot list the untracked files of a repository', async () => {
     const { status, stdout } = await run(keeping('touch .git', { untracked: true }));
-    expect([status, stdout.includes('ERROR: untracked')]).toEqual([1, true]);
+    expect(status).toBe(1);
+    expect(stdout.includes('ERROR: untracked')).toBe(true);
     expect(await run(keeping('touch a', { untracked: true }))).toMatchObject({ status: 0, files: [] });
   });
 
@@ -273,7 +276,9 @@ describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => 
       it('copies many files with few processes, also without hard links', async () => {
         const job = keeping('mkdir d; cd d; touch $(seq 250)', { paths: ['**/[0-9]*'] });
         const { status, files, read } = await run(job, { cp: '[ "$1" = -RPp ] || exit 1; echo >>../calls' });
-        expect([status, files.length, read('builds/group/calls').length]).toEqual([0, 251, 3]);
+        expect(status).toBe(0);
+        expect(files.length).toBe(251);
+        expect(read('builds/group/calls').length).toBe(3);
       });
     });
   }

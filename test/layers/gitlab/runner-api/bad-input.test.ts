@@ -15,20 +15,23 @@ describe('a runner', () => {
     const { ask } = await serveRunners();
     for (const token of ['admin', 'glrt-unknown', RUNNER_TOKEN.replace('glrt-', 'qt_'), '']) {
       const answer = await ask('POST', '/api/v4/jobs/request', { json: { token } });
-      expect([token, answer.status]).toEqual([token, 403]);
+      expect(token).toEqual(token);
+      expect(answer.status).toBe(403);
     }
   });
 
   it('does not get a job that does not select it', async () => {
     const { submit, requestJob, core } = await serveRunners();
     const n = submit({ constraints: [] });
-    expect([await requestJob(), core.replica.job(n).state]).toEqual([null, 'queued']);
+    expect(await requestJob()).toBeNull();
+    expect(core.replica.job(n).state).toBe('queued');
   });
 
   it('gets the next job when it cannot run one, and the skipped job reports why', async () => {
     const { submit, requestJob, core } = await serveRunners();
     core.replica.local({ kind: 'setSecret', project: 'default', name: 'GONE', sealed: 'of another cluster' });
-    const [first, second] = [submit({ idleTimeout: '9s' }), submit({ secrets: ['GONE'] })];
+    const first = submit({ idleTimeout: '9s' });
+    const second = submit({ secrets: ['GONE'] });
     const third = submit();
     expect(await requestJob()).toMatchObject({ id: core.replica.job(third).sequence });
     expect(core.replica.job(first)).toMatchObject({
@@ -57,7 +60,8 @@ describe('a runner', () => {
     expect((await send(job, 0, 'one\ntwo\n')).status).toBe(202);
     for (const from of [0, 4, 20]) {
       const answer = await send(job, from, 'two\n');
-      expect([answer.status, answer.headers['range']]).toEqual([416, '0-8']);
+      expect(answer.status).toBe(416);
+      expect(answer.headers['range']).toBe('0-8');
     }
     const both = await Promise.all([send(job, 8, 'three\n'), send(job, 8, 'three\n')]);
     expect(both.map(({ status }) => status).toSorted((a, b) => a - b)).toEqual([202, 416]);
@@ -71,7 +75,8 @@ describe('a runner', () => {
     // What a node does when another one has the log.
     core.hostedLogs.clear();
     const answer = await send(job, 4, 'two\n');
-    expect([answer.status, answer.headers['range']]).toEqual([416, '0-0']);
+    expect(answer.status).toBe(416);
+    expect(answer.headers['range']).toBe('0-0');
     await send(job, 0, 'one\ntwo\n');
     expect(log(n)).toBe('one\ntwo\n');
     core.hostedLogs.clear();
@@ -90,9 +95,12 @@ describe('a runner', () => {
     const { core, submit, ask, requestJob } = await serveRunners();
     const shell = { info: { executor: 'shell', features: {} } };
     const docker = { info: { executor: 'docker+machine', features: { image: true } } };
-    expect([await requestJob(shell), await requestJob(docker)]).toEqual([null, null]);
+    expect(await requestJob(shell)).toBeNull();
+    expect(await requestJob(docker)).toBeNull();
     const { index } = core.replica;
-    expect([await requestJob(shell), await requestJob(docker), core.replica.index]).toEqual([null, null, index]);
+    expect(await requestJob(shell)).toBeNull();
+    expect(await requestJob(docker)).toBeNull();
+    expect(core.replica.index).toEqual(index);
     const n = submit({ image: 'alpine' });
     expect(await requestJob(shell)).toBeNull();
     expect(await requestJob(docker)).toMatchObject({ id: core.replica.job(n).sequence });
@@ -111,10 +119,12 @@ describe('a runner', () => {
 
   it('starts an at-most-once job on receipt', async () => {
     const { core, submit, requestJob } = await serveRunners();
-    const [once, again] = [submit({ retry: 'never' }), submit()];
+    const once = submit({ retry: 'never' });
+    const again = submit();
     await requestJob();
     await requestJob();
-    expect([core.replica.job(once).state, core.replica.job(again).state]).toEqual(['running', 'assigned']);
+    expect(core.replica.job(once).state).toBe('running');
+    expect(core.replica.job(again).state).toBe('assigned');
   });
 
   it('gets the next job when the first one is cancelled before it is sent', async () => {
@@ -135,7 +145,8 @@ describe('a runner', () => {
   it('is instructed to stop a job whose node is cut off, but may report its end', async () => {
     const { core, n, job, send, report } = await running();
     vi.spyOn(core.hosted, 'isEnding').mockReturnValue(true);
-    expect([(await send(job, 0, 'one')).status, (await report(job, { state: 'running' })).status]).toEqual([403, 403]);
+    expect((await send(job, 0, 'one')).status).toBe(403);
+    expect((await report(job, { state: 'running' })).status).toBe(403);
     expect((await report(job, { state: 'success' })).status).toBe(200);
     expect(core.replica.job(n).state).toBe('succeeded');
   });

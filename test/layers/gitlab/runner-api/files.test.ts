@@ -116,7 +116,8 @@ describe('the outputs of a job at a gitlab-runner', () => {
     const small = await zipWith((zip) => zip.addBuffer(Buffer.from('x'), 'a'));
     const bomb = await zipWith((zip) => zip.addBuffer(Buffer.alloc(100_000), 'a'));
     expect((await upload(Buffer.alloc(2000))).status).toBe(413);
-    expect([bomb.length < 1000, (await upload(bomb)).status]).toEqual([true, 413]);
+    expect(bomb.length < 1000).toBe(true);
+    expect((await upload(bomb)).status).toBe(413);
     expect((await upload(Buffer.from('no archive'))).status).toBe(400);
     expect((await upload(small, 'other')).status).toBe(400);
     expect((await upload(small, 'file', { ...job, token: 'none' })).status).toBe(403);
@@ -171,7 +172,8 @@ describe('the inputs of a job at a gitlab-runner', () => {
 describe('an archive', () => {
   it('preserves files, executables, empty folders and links', async () => {
     const folder = await tempFolder();
-    const [from, to] = [join(folder, 'from'), join(folder, 'to')];
+    const from = join(folder, 'from');
+    const to = join(folder, 'to');
     await mkdir(join(from, 'empty'), { recursive: true });
     await mkdir(to);
     await writeFile(join(from, 'run'), '#!/bin/sh\n');
@@ -180,7 +182,8 @@ describe('an archive', () => {
     await writeFile(join(folder, 'zip'), await buffer((await zipFolder(from))()));
     await unzip(join(folder, 'zip'), to, LIMITS);
     expect((await readdir(to)).toSorted()).toEqual(['empty', 'link', 'run']);
-    expect([(await lstat(join(to, 'run'))).mode & 0o111, await readlink(join(to, 'link'))]).toEqual([0o111, 'run']);
+    expect((await lstat(join(to, 'run'))).mode & 0o111).toBe(0o111);
+    expect(await readlink(join(to, 'link'))).toBe('run');
   });
 
   it('is never extracted through one of its symbolic links', async () => {
@@ -195,6 +198,7 @@ describe('an archive', () => {
     });
     await writeFile(join(folder, 'zip'), archive);
     await unzip(join(folder, 'zip'), join(folder, 'to'), LIMITS);
-    expect([await readlink(join(folder, 'to', 'd')), await readdir(outside)]).toEqual([outside, []]);
+    expect(await readlink(join(folder, 'to', 'd'))).toEqual(outside);
+    expect(await readdir(outside)).toEqual([]);
   });
 });

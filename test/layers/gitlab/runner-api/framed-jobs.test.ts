@@ -106,7 +106,8 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
   it('shows the command only its own files, and has QUORATE_OUTPUTS without `outputs`', async () => {
     const spec = { inputs: { folders: ['a'] }, workdir: '-a/b' };
     const { ended, log, work } = await run('ls -A ../..; echo x > "$QUORATE_OUTPUTS/x"', spec, ['.quorate-inputs']);
-    expect([await ended, read(log()).stdout]).toEqual([0, '-a\n']);
+    expect(await ended).toBe(0);
+    expect(read(log()).stdout).toBe('-a\n');
     expect(log()).toContain('quorate:exit:0:files;');
     expect(await readdir(join(work, '.quorate-outputs'))).toEqual(['x']);
     expect(await readFile(join(work, '.quorate-folders'), 'utf8')).toContain('/work.outputs\n');
@@ -128,7 +129,8 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
     [1_000_000, ['.quorate-folders']],
   ])('has something to upload only if its log may be cut: %i bytes', async (bytes, files) => {
     const { ended, log, work } = await run(`head -c ${bytes} /dev/zero; exit 5`);
-    expect([await ended, await readdir(work)]).toEqual([5, files]);
+    expect(await ended).toBe(5);
+    expect(await readdir(work)).toEqual(files);
     expect(log()).toMatch(/\nquorate:exit:5:;\n$/);
   });
 
@@ -137,12 +139,14 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
     const { job } = await givenJob({ command: ['sh', '-c', 'echo "$GIT_STRATEGY $CI_DEBUG_TRACE $http_proxy"'], env });
     expect((job['variables'] as Variable[]).filter(({ key }) => key in env)).toMatchObject([{ value: 'empty' }]);
     const { ended, log } = await start(shell, job);
-    expect([await ended, read(log()).stdout]).toEqual([0, `${Object.values(env).join(' ')}\n`]);
+    expect(await ended).toBe(0);
+    expect(read(log()).stdout).toBe(`${Object.values(env).join(' ')}\n`);
   });
 
   it('lets the runner read all folders', async () => {
     const { ended, work } = await run('mkdir -p a/b; chmod 0 a/b a', { outputs: ['a'] });
-    expect([await ended, (await stat(join(work, 'a/b'))).mode & 0o777]).toEqual([0, 0o500]);
+    expect(await ended).toBe(0);
+    expect((await stat(join(work, 'a/b'))).mode & 0o777).toBe(0o500);
     await chmod(join(work, 'a'), 0o700);
   });
 

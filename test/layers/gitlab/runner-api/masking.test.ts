@@ -34,7 +34,8 @@ describe('the log of a gitlab-runner', () => {
     const sent = `a first-line-of-key b\n${encoded}\n${job.token}\nsecond-line`;
     for (let at = 0; at < sent.length; at += 7) {
       const answer = await send(job, at, sent.slice(at, at + 7));
-      expect([answer.status, answer.headers['range']]).toEqual([202, `0-${Math.min(at + 7, sent.length)}`]);
+      expect(answer.status).toBe(202);
+      expect(answer.headers['range']).toBe(`0-${Math.min(at + 7, sent.length)}`);
     }
     expect(await end(sent)).toBe(200);
     expect(log(n)).toBe('a *** b\n***g==\n***\nsecond-line\n');
@@ -51,7 +52,8 @@ describe('the log of a gitlab-runner', () => {
 
   it('is masked alike by a node that did not give out the job', async () => {
     const { core, n, job, send, end, log, restart } = await running();
-    const [first, second] = [`${STAMP} first-line-of-key second-\n`, `${STAMP}+line-of-key\n`];
+    const first = `${STAMP} first-line-of-key second-\n`;
+    const second = `${STAMP}+line-of-key\n`;
     await send(job, 0, first);
     expect(log(n)).toBe('*** ');
     await restart();

@@ -36,7 +36,8 @@ describe('a recorded runner', () => {
     expect(exchanges.length).toBeGreaterThan(0);
     for (const exchange of exchanges) {
       const answer = await resend(served, exchange, null);
-      expect([scenario, answer.status]).toEqual([scenario, exchange.response.status]);
+      expect(scenario).toEqual(scenario);
+      expect(answer.status).toEqual(exchange.response.status);
       if (answer.status === 200 || answer.status === 201) {
         expect(answer.json()).toMatchObject({ id: expect.any(Number) as number, token: RUNNER_TOKEN });
       }
@@ -93,7 +94,8 @@ describe('a recorded runner', () => {
     await served.restart();
     expect((await resend(served, end, job)).status).toBe(412);
     const refused = await resend(served, second, job);
-    expect([refused.status, refused.headers['range']]).toEqual([416, '0-0']);
+    expect(refused.status).toBe(416);
+    expect(refused.headers['range']).toBe('0-0');
     expect((await served.send(job, 0, textOf(first) + textOf(second))).status).toBe(202);
     expect((await resend(served, end, job)).status).toBe(200);
     expect((await resend(served, end, job)).status).toBe(200);

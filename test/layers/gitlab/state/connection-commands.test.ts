@@ -44,7 +44,8 @@ it('a job of GitLab has its secrets from its submission until GitLab knows its e
   expect(replica.job(1).state).toBe('cancelled');
   expect(replica.state.secrets.size).toBe(1);
   replica.system(end('forget'));
-  expect([replica.state.secrets.size, replica.state.of(GitlabTables).gitlab.jobs.size]).toEqual([0, 0]);
+  expect(replica.state.secrets.size).toBe(0);
+  expect(replica.state.of(GitlabTables).gitlab.jobs.size).toBe(0);
 });
 
 it('a job of GitLab submits others only in its project and queue, although an admin connected the server', () => {

@@ -36,7 +36,10 @@ import {
   setPipelineSettings,
 } from '../../../src/pipeline-builders.ts';
 
-const [ADMIN, ANN, BOB, OTHER] = [bearer('admin'), bearer('ann'), bearer('bob'), bearer('other')];
+const ADMIN = bearer('admin');
+const ANN = bearer('ann');
+const BOB = bearer('bob');
+const OTHER = bearer('other');
 const OK = [expect.objectContaining({ ok: true })];
 const refused = (code: string) => [expect.objectContaining({ ok: false, code })];
 const over = (name: string) => [expect.objectContaining({ limit: expect.objectContaining({ name }) })];
@@ -132,7 +135,9 @@ describe('creating a pipeline', () => {
     expect(pipelineOf(replica, 1)).toMatchObject({ status: 'running', owner: { id: 'token:ann', token: 'ann' } });
     expect(replica.group(1)).toMatchObject({ state: 'open', labels: { pipeline: RECORD }, rights: { scopes: [] } });
     const { groups, secrets, pipelineSecretBytes } = replica.state.holdings;
-    expect([groups.total, secrets.total, pipelineSecretBytes.total]).toEqual([0, 0, 1]);
+    expect(groups.total).toBe(0);
+    expect(secrets.total).toBe(0);
+    expect(pipelineSecretBytes.total).toBe(1);
   });
 
   it('happens once for a key', () => {
@@ -195,7 +200,8 @@ describe('a job', () => {
     const replica = cluster();
     const job = run(replica, 1, { access: 'project' });
     const child = run(replica, 2, { access: 'project', parent: jobId(1) }, job);
-    expect([replica.propose(job, [create(1)]), replica.propose(child, [create(2)])]).toEqual([OK, OK]);
+    expect(replica.propose(job, [create(1)])).toEqual(OK);
+    expect(replica.propose(child, [create(2)])).toEqual(OK);
     const inner = run(replica, 3, { access: 'project', group: groupId(2) });
     expect(replica.propose(inner, [create(3)])).toEqual(OK);
     for (const caller of [job, child, inner])
@@ -218,7 +224,8 @@ describe('the summary', () => {
     const replica = withPipeline();
     replica.propose(ANN, [create(2)]);
     replica.system(notePipeline(replica, 1), notePipeline(replica, 2, { counts: { manual: 1 } }));
-    expect([replica.group(1).state, replica.group(2).state]).toEqual(['finished', 'open']);
+    expect(replica.group(1).state).toBe('finished');
+    expect(replica.group(2).state).toBe('open');
     expect(pipelineOf(replica, 1).finishedAt).toBe(replica.at);
     run(replica, 1, { group: groupId(2) });
     expect(pipelineOf(replica, 2)).toMatchObject({ status: 'running', finishedAt: null });
@@ -233,7 +240,8 @@ describe('the summary', () => {
 
   it('is refused if a newer one was written, or if it ends the pipeline although a job has changed', () => {
     const replica = withPipeline();
-    const [early, final] = [notePipeline(replica, 1, { status: 'running' }), notePipeline(replica, 1)];
+    const early = notePipeline(replica, 1, { status: 'running' });
+    const final = notePipeline(replica, 1);
     run(replica, 1);
     expect(replica.system(final)).toEqual(refused('conflict'));
     expect(replica.system(notePipeline(replica, 1, { status: 'running' }))).toEqual(OK);
@@ -267,11 +275,9 @@ describe('cancelling', () => {
     replica.propose(ANN, [CANCEL]);
     const counts = { canceled: 1, skipped: 3 };
     const note = (status: 'canceled' | 'success') => replica.system(notePipeline(replica, 1, { status, counts }));
-    expect([note('success'), note('canceled'), note('canceled')]).toEqual([
-      refused('conflict'),
-      OK,
-      refused('conflict'),
-    ]);
+    expect(note('success')).toEqual(refused('conflict'));
+    expect(note('canceled')).toEqual(OK);
+    expect(note('canceled')).toEqual(refused('conflict'));
     expect(pipelineOf(replica, 1)).toMatchObject({ status: 'canceled', counts });
   });
 
@@ -430,7 +436,8 @@ describe('the settings of a project', () => {
     expect(secretsOf(replica)).toEqual([]);
     change(replica, { set: [hidden('C')] });
     replica.propose(BOB, [{ kind: 'deletePipelineSettings', project: 'a' }]);
-    expect([replica.state.of(GitlabTables).pipelineSettings.size, replica.state.secrets.size]).toEqual([0, 0]);
+    expect(replica.state.of(GitlabTables).pipelineSettings.size).toBe(0);
+    expect(replica.state.secrets.size).toBe(0);
   });
 
   it('are changed by its maintainers, and only an administrator adds a host', () => {

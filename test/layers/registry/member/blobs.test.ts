@@ -10,21 +10,24 @@ describe('blobs in the registry', () => {
     const digest = await pushBlob('team/app', BYTES);
     const path = `/v2/team/app/blobs/${digest}`;
     const whole = await ask('GET', path);
-    expect([whole.status, whole.text, whole.headers['docker-content-digest']]).toEqual([200, BYTES, digest]);
+    expect(whole.status).toBe(200);
+    expect(whole.text).toEqual(BYTES);
+    expect(whole.headers['docker-content-digest']).toEqual(digest);
     const head = await ask('HEAD', path);
-    expect([head.status, head.text, head.headers['docker-content-digest']]).toEqual([200, '', digest]);
+    expect(head.status).toBe(200);
+    expect(head.text).toBe('');
+    expect(head.headers['docker-content-digest']).toEqual(digest);
     expect(head.headers['content-length']).toBe(String(BYTES.length));
     const part = await ask('GET', path, { headers: { range: 'bytes=4-8' } });
-    expect([part.status, part.text, part.headers['content-range']]).toEqual([
-      206,
-      'bytes',
-      `bytes 4-8/${BYTES.length}`,
-    ]);
+    expect(part.status).toBe(206);
+    expect(part.text).toBe('bytes');
+    expect(part.headers['content-range']).toBe(`bytes 4-8/${BYTES.length}`);
     for (const range of ['bytes=100-200', 'bytes=8-4']) {
       expect((await ask('GET', path, { headers: { range } })).status).toBe(416);
     }
     const elsewhere = await ask('GET', `/v2/other/blobs/${digest}`);
-    expect([elsewhere.status, codesOf(elsewhere)]).toEqual([404, ['BLOB_UNKNOWN']]);
+    expect(elsewhere.status).toBe(404);
+    expect(codesOf(elsewhere)).toEqual(['BLOB_UNKNOWN']);
   });
 
   it('are looked up at the leader if this node does not know them yet', async () => {
@@ -44,7 +47,9 @@ describe('blobs in the registry', () => {
     };
     expect((await ask('HEAD', `/v2/app/blobs/${digest}`)).status).toBe(404);
     const read = await ask('GET', `/v2/app/blobs/${digest}`);
-    expect([read.status, codesOf(read), read.headers['retry-after']]).toEqual([503, ['UNAVAILABLE'], '1']);
+    expect(read.status).toBe(503);
+    expect(codesOf(read)).toEqual(['UNAVAILABLE']);
+    expect(read.headers['retry-after']).toBe('1');
   });
 
   it('expire a day after their upload, unless a manifest lists them', async () => {
@@ -70,7 +75,8 @@ describe('blobs in the registry', () => {
     const pushed = await putManifest('team/app', '1', imageOf(BYTES));
     const manifest = String(pushed.headers['docker-content-digest']);
     const refused = await ask('DELETE', path);
-    expect([refused.status, codesOf(refused)]).toEqual([405, ['UNSUPPORTED']]);
+    expect(refused.status).toBe(405);
+    expect(codesOf(refused)).toEqual(['UNSUPPORTED']);
     expect(refused.text).toContain(manifest);
     expect((await ask('DELETE', `/v2/team/app/manifests/${manifest}`)).status).toBe(202);
     expect((await ask('HEAD', path)).status).toBe(404);

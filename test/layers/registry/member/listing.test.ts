@@ -5,7 +5,8 @@ describe('the registry lists', () => {
   it('the tags of a repository in pages', async () => {
     const { ask, pushImage } = await serveRegistry();
     const unknown = await ask('GET', '/v2/app/tags/list');
-    expect([unknown.status, codesOf(unknown)]).toEqual([404, ['NAME_UNKNOWN']]);
+    expect(unknown.status).toBe(404);
+    expect(codesOf(unknown)).toEqual(['NAME_UNKNOWN']);
     for (const tag of ['b', 'a', 'C', 'd']) await pushImage('app', tag);
     await pushImage('app/more', 'x');
     const list = async (query: string) => {
@@ -30,10 +31,8 @@ describe('the registry lists', () => {
     const repositories = ['default/app', 'team/app', 'team/sub/app'];
     expect((await ask('GET', '/v2/_catalog')).json()).toEqual({ repositories });
     const page = await ask('GET', '/v2/_catalog?n=1&last=default/app');
-    expect([page.json(), page.headers['link']]).toEqual([
-      { repositories: ['team/app'] },
-      '</v2/_catalog?n=1&last=team%2Fapp>; rel="next"',
-    ]);
+    expect(page.json()).toEqual({ repositories: ['team/app'] });
+    expect(page.headers['link']).toBe('</v2/_catalog?n=1&last=team%2Fapp>; rel="next"');
   });
 
   it('the manifests that refer to another one, by their type', async () => {
@@ -42,7 +41,8 @@ describe('the registry lists', () => {
     await pushImage('app', '1', 'layer');
     const refer = async (tag: string, more: object) => {
       const answer = await putManifest('app', tag, imageOf('layer', { subject, ...more }));
-      expect([answer.status, answer.headers['oci-subject']]).toEqual([201, subject.digest]);
+      expect(answer.status).toBe(201);
+      expect(answer.headers['oci-subject']).toEqual(subject.digest);
       return String(answer.headers['docker-content-digest']);
     };
     const signature = await refer('s', { artifactType: 'x/signature', annotations: { by: 'Ann' } });
@@ -50,11 +50,9 @@ describe('the registry lists', () => {
 
     const path = `/v2/app/referrers/${subject.digest}`;
     const all = await ask('GET', path);
-    expect([all.status, all.headers['content-type'], all.headers['oci-filters-applied']]).toEqual([
-      200,
-      INDEX,
-      undefined,
-    ]);
+    expect(all.status).toBe(200);
+    expect(all.headers['content-type']).toEqual(INDEX);
+    expect(all.headers['oci-filters-applied']).toBeUndefined();
     const { manifests, ...index } = all.json<{ manifests: { digest: string }[] }>();
     expect(index).toEqual({ schemaVersion: 2, mediaType: INDEX });
     expect(manifests.map(({ digest }) => digest).toSorted()).toEqual([signature, image].toSorted());
@@ -79,6 +77,7 @@ describe('the registry lists', () => {
     const next = /^<(.*)>; rel="next"$/.exec(String(first.headers['link']))?.[1] ?? '';
     const last = await ask('GET', next);
     const counts = [first, last].map((page) => page.json<{ manifests: object[] }>().manifests.length);
-    expect([counts, last.headers['link']]).toEqual([[100, 1], undefined]);
+    expect(counts).toEqual([100, 1]);
+    expect(last.headers['link']).toBeUndefined();
   });
 });

@@ -30,14 +30,17 @@ describe('manifests in the registry', () => {
         'docker-content-digest': digest,
       };
       const got = await ask('GET', path);
-      expect([got.status, got.text]).toEqual([200, body]);
+      expect(got.status).toBe(200);
+      expect(got.text).toEqual(body);
       expect(got.headers).toMatchObject(expected);
       const head = await ask('HEAD', path);
-      expect([head.status, head.text]).toEqual([200, '']);
+      expect(head.status).toBe(200);
+      expect(head.text).toBe('');
       expect(head.headers).toMatchObject({ ...expected, 'content-length': String(body.length) });
     }
     const unknown = await ask('GET', '/v2/team/sub/app/manifests/v2.0');
-    expect([unknown.status, codesOf(unknown)]).toEqual([404, ['MANIFEST_UNKNOWN']]);
+    expect(unknown.status).toBe(404);
+    expect(codesOf(unknown)).toEqual(['MANIFEST_UNKNOWN']);
   });
 
   it('belong to the project that their name begins with, or else to the default one', async () => {
@@ -82,7 +85,8 @@ describe('manifests in the registry', () => {
     await pushBlob('team/app', '{}');
     await pushBlob('other', 'layer');
     const refused = await putManifest('team/app', '1', imageOf('layer'));
-    expect([refused.status, codesOf(refused)]).toEqual([404, ['MANIFEST_BLOB_UNKNOWN']]);
+    expect(refused.status).toBe(404);
+    expect(codesOf(refused)).toEqual(['MANIFEST_BLOB_UNKNOWN']);
     expect(refused.text).toContain(digestOf('layer'));
     const child = { mediaType: 'x/y', digest: digestOf('no manifest'), size: 3 };
     const index = { schemaVersion: 2, mediaType: INDEX, manifests: [child] };
@@ -127,19 +131,22 @@ describe('manifests in the registry', () => {
   ])('are refused with %s', async (_, manifest, headers) => {
     const { putManifest } = await serveRegistry();
     const answer = await putManifest('app', '1', manifest as object, headers);
-    expect([answer.status, codesOf(answer)]).toEqual([400, ['MANIFEST_INVALID']]);
+    expect(answer.status).toBe(400);
+    expect(codesOf(answer)).toEqual(['MANIFEST_INVALID']);
   });
 
   it('are refused with another digest or a size above 4 MiB', async () => {
     const { open, pushImage, putManifest } = await serveRegistry();
     await pushImage('app', '1', 'layer');
     const other = await putManifest('app', digestOf('other'), imageOf('layer'));
-    expect([other.status, codesOf(other)]).toEqual([400, ['DIGEST_INVALID']]);
+    expect(other.status).toBe(400);
+    expect(codesOf(other)).toEqual(['DIGEST_INVALID']);
     const large = open('PUT', '/v2/app/manifests/1', { 'content-length': String(4 * 1024 * 1024 + 1) });
     const answer = responseTo(large);
     large.flushHeaders();
     const refused = await readReply(await answer);
-    expect([refused.status, codesOf(refused)]).toEqual([413, ['SIZE_INVALID']]);
+    expect(refused.status).toBe(413);
+    expect(codesOf(refused)).toEqual(['SIZE_INVALID']);
     large.destroy();
   });
 
@@ -151,7 +158,8 @@ describe('manifests in the registry', () => {
     const manifest = imageOf('', { layers: [{ mediaType: LAYER, digest, size: 5 }] });
     const own = `sha512:${hash('sha512', JSON.stringify(manifest))}`;
     const pushed = await putManifest('app', `${own}?tag=1`, manifest);
-    expect([pushed.status, pushed.headers['docker-content-digest']]).toEqual([201, own]);
+    expect(pushed.status).toBe(201);
+    expect(pushed.headers['docker-content-digest']).toEqual(own);
     expect((await ask('HEAD', '/v2/app/manifests/1')).headers['docker-content-digest']).toBe(own);
     expect((await ask('GET', `/v2/app/blobs/${digest}`)).text).toBe('layer');
   });
@@ -160,7 +168,8 @@ describe('manifests in the registry', () => {
     const { ask, pushImage, putManifest } = await serveRegistry();
     const digest = await pushImage('app', '1', 'layer');
     const pushed = await putManifest('app', `${digest}?tag=1.2&tag=latest`, imageOf('layer'));
-    expect([pushed.status, pushed.headers['oci-tag']]).toEqual([201, '1.2, latest']);
+    expect(pushed.status).toBe(201);
+    expect(pushed.headers['oci-tag']).toBe('1.2, latest');
     expect((await ask('GET', '/v2/app/tags/list')).json()).toEqual({ name: 'app', tags: ['1', '1.2', 'latest'] });
     const tags = Array.from({ length: 101 }, (_, at) => `tag=${at}`).join('&');
     expect((await putManifest('app', `${digest}?${tags}`, imageOf('layer'))).status).toBe(414);
@@ -179,7 +188,8 @@ describe('manifests in the registry', () => {
     expect(core.proposed.length - proposed).toBe(1);
     expect((await ask('GET', '/v2/app/tags/list')).json()).toEqual({ name: 'app', tags: ['3'] });
     const again = await ask('DELETE', `/v2/app/manifests/${first}`);
-    expect([again.status, codesOf(again)]).toEqual([404, ['MANIFEST_UNKNOWN']]);
+    expect(again.status).toBe(404);
+    expect(codesOf(again)).toEqual(['MANIFEST_UNKNOWN']);
   });
 
   it('that only a deleted index needs are deleted with it, with their signatures', async () => {
@@ -197,7 +207,8 @@ describe('manifests in the registry', () => {
     }
     for (const tag of ['amd64', 'arm64', 's390x', 'signed', 'index0']) await ask('DELETE', `/v2/app/manifests/${tag}`);
     const refused = await ask('DELETE', `/v2/app/manifests/${only}`);
-    expect([refused.status, codesOf(refused)]).toEqual([405, ['UNSUPPORTED']]);
+    expect(refused.status).toBe(405);
+    expect(codesOf(refused)).toEqual(['UNSUPPORTED']);
     expect(refused.text).toContain(indexes[2]);
 
     expect((await ask('DELETE', `/v2/app/manifests/${indexes[2]}`)).status).toBe(202);

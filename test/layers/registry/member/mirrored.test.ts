@@ -82,7 +82,8 @@ describe('images of another registry', () => {
     const registry = await startImageRegistry([await folderWith('first')]);
     const { tag, blob, ask, names } = await mirrorOf(registry);
     const first = await tag(registry);
-    expect([first.status, first.headers['content-type']]).toEqual([200, IMAGE]);
+    expect(first.status).toBe(200);
+    expect(first.headers['content-type']).toEqual(IMAGE);
     expect(first.headers['docker-content-digest']).toBe(digestOf(first.bytes));
     const layer = layerOf(first);
     const both = await Promise.all([blob(registry, layer), blob(registry, layer)]);
@@ -108,7 +109,8 @@ describe('images of another registry', () => {
     expect((await tag(registry, digestOf(first.bytes))).bytes).toEqual(first.bytes);
     expect((await blob(registry, layer)).status).toBe(200);
     const head = await ask('HEAD', `/v2/${registry.host}/team/app/manifests/1`);
-    expect([head.status, head.headers['docker-content-digest']]).toEqual([200, digestOf(second.bytes)]);
+    expect(head.status).toBe(200);
+    expect(head.headers['docker-content-digest']).toEqual(digestOf(second.bytes));
     expect((await blob(registry, layerOf(second))).status).toBe(503);
     expect((await tag(registry, 'other')).status).toBe(503);
   });
@@ -132,7 +134,8 @@ describe('images of another registry', () => {
     const layer = layerOf(await tag(registry));
     expect((await blob(registry, layer)).status).toBe(200);
     expect(registry.requests.filter((path) => path.startsWith('/token'))).toHaveLength(1);
-    expect([store.requests, store.authorizations]).toEqual([[`/v2/team/app/blobs/${layer}`], [undefined]]);
+    expect(store.requests).toEqual([`/v2/team/app/blobs/${layer}`]);
+    expect(store.authorizations).toEqual([undefined]);
   });
 
   it('are not fetched when a registry redirects to the private network of this node', async () => {
@@ -142,7 +145,8 @@ describe('images of another registry', () => {
     const asks = await startImageRegistry(layers, { tokensAt: `http://${inside.host}/token` });
     const { tag, blob } = await mirrorOf(redirects, asks);
     const refused = await blob(redirects, layerOf(await tag(redirects)));
-    expect([refused.status, codesOf(refused)]).toEqual([403, ['DENIED']]);
+    expect(refused.status).toBe(403);
+    expect(codesOf(refused)).toEqual(['DENIED']);
     expect((await tag(asks)).status).toBe(403);
     expect(inside.requests).toEqual([]);
   });
@@ -152,7 +156,8 @@ describe('images of another registry', () => {
     const { tag, blob } = await mirrorOf(registry);
     const layer = layerOf(await tag(registry));
     const wrong = await blob(registry, layer);
-    expect([wrong.status, wrong.text]).toEqual([503, expect.stringContaining('sent content that does not match')]);
+    expect(wrong.status).toBe(503);
+    expect(wrong.text).toEqual(expect.stringContaining('sent content that does not match'));
     const { length } = registry.requests;
     const malformed = [await tag(registry, '%2e%2e'), await tag(registry, '1%3Fa')];
     expect(registry.requests).toHaveLength(length);
@@ -166,13 +171,16 @@ describe('images of another registry', () => {
   });
 
   it('are not served if this node does not mirror the registry, and cannot be pushed', async () => {
-    const [registry, other] = [await startImageRegistry([]), await startImageRegistry([])];
+    const registry = await startImageRegistry([]);
+    const other = await startImageRegistry([]);
     const { tag, ask } = await mirrorOf(registry);
     const refused = await tag(other);
-    expect([refused.status, codesOf(refused)]).toEqual([404, ['NAME_UNKNOWN']]);
+    expect(refused.status).toBe(404);
+    expect(codesOf(refused)).toEqual(['NAME_UNKNOWN']);
     expect(other.requests).toEqual([]);
     const pushed = await ask('POST', `/v2/${registry.host}/team/app/blobs/uploads/`);
-    expect([pushed.status, codesOf(pushed)]).toEqual([405, ['UNSUPPORTED']]);
+    expect(pushed.status).toBe(405);
+    expect(codesOf(pushed)).toEqual(['UNSUPPORTED']);
   });
 
   it('are not fetched before all members support storing them', async () => {
@@ -198,17 +206,16 @@ describe.each(['named', 'unknown'] as const)('a slow layer whose size is %s', (s
 
   it('is passed on to all clients while it arrives, and fetched once', async () => {
     const { registry, get } = await slowLayer();
-    const [leaving, whole] = [await get(), await get()];
+    const leaving = await get();
+    const whole = await get();
     expect(whole.headers.get('content-length')).toBe(size === 'named' ? String(registry.layer.length) : null);
     for await (const _ of leaving.body!) break;
     const resumed = get({ headers: { range: 'bytes=5-' } });
     if (size === 'named') await resumed;
     registry.finish();
     expect(digestOf(await whole.bytes())).toBe(digestOf(registry.layer));
-    expect([(await resumed).status, digestOf(await (await resumed).bytes())]).toEqual([
-      206,
-      digestOf(registry.layer.subarray(5)),
-    ]);
+    expect((await resumed).status).toBe(206);
+    expect(digestOf(await (await resumed).bytes())).toEqual(digestOf(registry.layer.subarray(5)));
     expect(registry.requests).toHaveLength(1);
   });
 

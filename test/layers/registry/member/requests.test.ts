@@ -12,7 +12,8 @@ describe('clients of the registry', () => {
     core.anonymous = null;
     core.addToken('reader', ['blobs:read']);
     const unknown = await ask('GET', '/v2/');
-    expect([unknown.status, codesOf(unknown)]).toEqual([401, ['UNAUTHORIZED']]);
+    expect(unknown.status).toBe(401);
+    expect(codesOf(unknown)).toEqual(['UNAUTHORIZED']);
     expect(unknown.headers).toMatchObject({
       'www-authenticate': 'Basic realm="quorate"',
       'docker-distribution-api-version': 'registry/2.0',
@@ -24,7 +25,8 @@ describe('clients of the registry', () => {
       expect((await ask('GET', '/v2/', { headers })).json()).toEqual({});
       expect((await ask('GET', '/v2/app/manifests/1', { headers })).status).toBe(200);
       const push = await ask('POST', '/v2/app/blobs/uploads/', { headers });
-      expect([push.status, codesOf(push)]).toEqual([403, ['DENIED']]);
+      expect(push.status).toBe(403);
+      expect(codesOf(push)).toEqual(['DENIED']);
     }
     expect((await ask('GET', '/v1/jobs', { headers: basic('ann', 'admin') })).status).toBe(401);
   });
@@ -42,7 +44,8 @@ describe('clients of the registry', () => {
     ] as const;
     for (const [method, path] of requests) {
       const refused = await ask(method, path, { headers: basic('ann', 'cache') });
-      expect([refused.status, codesOf(refused)]).toEqual([403, ['DENIED']]);
+      expect(refused.status).toBe(403);
+      expect(codesOf(refused)).toEqual(['DENIED']);
       expect(refused.text).toContain('jobs:write');
     }
     expect((await ask('POST', '/v2/app/blobs/uploads/', { headers: basic('ann', 'builds') })).status).toBe(202);
@@ -69,14 +72,16 @@ describe('clients of the registry', () => {
   ])('get an error for %s %s', async (method, path, status, code) => {
     const { ask } = await serveRegistry();
     const answer = await ask(method, path);
-    expect([answer.status, codesOf(answer)]).toEqual([status, [code]]);
+    expect(answer.status).toEqual(status);
+    expect(codesOf(answer)).toEqual([code]);
     expect(answer.headers['content-type']).toBe('application/json; charset=utf-8');
   });
 
   it('get errors in their format for unknown routes too', async () => {
     const { ask } = await serveRegistry();
     const malformed = await ask('PUT', '/v2/a/manifests/1', { headers: { 'content-type': 'nonsense' }, body: '{}' });
-    expect([malformed.status, codesOf(malformed)]).toEqual([415, ['UNSUPPORTED']]);
+    expect(malformed.status).toBe(415);
+    expect(codesOf(malformed)).toEqual(['UNSUPPORTED']);
     expect(codesOf(await ask('OPTIONS', '/v2/a/manifests/1'))).toEqual(['UNSUPPORTED']);
     expect(codesOf(await ask('GET', '/v2/%zz'))).toEqual(['UNSUPPORTED']);
   });
@@ -94,6 +99,7 @@ describe('clients of the registry', () => {
     const { ask, port } = await serveRegistry();
     expect((await ask('GET', '/v2/', { headers: { host: `LOCALHOST:${port}` } })).status).toBe(200);
     const other = await ask('GET', '/v2/', { headers: { host: 'other.example' } });
-    expect([other.status, codesOf(other)]).toEqual([403, ['DENIED']]);
+    expect(other.status).toBe(403);
+    expect(codesOf(other)).toEqual(['DENIED']);
   });
 });

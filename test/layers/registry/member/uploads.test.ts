@@ -23,9 +23,11 @@ describe('a blob is pushed to the registry', () => {
   it('with POST and PUT', async () => {
     const { ask } = await serveRegistry();
     const begun = await ask('POST', UPLOADS);
-    expect([begun.status, begun.headers['range']]).toEqual([202, '0-0']);
+    expect(begun.status).toBe(202);
+    expect(begun.headers['range']).toBe('0-0');
     const pushed = await ask('PUT', `${begun.headers.location}?digest=${digestOf(BYTES)}`, { body: BYTES });
-    expect([pushed.status, pushed.headers.location]).toEqual([201, `/v2/team/app/blobs/${digestOf(BYTES)}`]);
+    expect(pushed.status).toBe(201);
+    expect(pushed.headers.location).toBe(`/v2/team/app/blobs/${digestOf(BYTES)}`);
     expect((await ask('GET', String(pushed.headers.location))).text).toBe(BYTES);
   });
 
@@ -33,17 +35,22 @@ describe('a blob is pushed to the registry', () => {
     const { ask } = await serveRegistry();
     const location = String((await ask('POST', UPLOADS)).headers.location);
     const streamed = await ask('PATCH', location, { body: BYTES.slice(0, 4) });
-    expect([streamed.status, streamed.headers['range'], streamed.headers.location]).toEqual([202, '0-3', location]);
+    expect(streamed.status).toBe(202);
+    expect(streamed.headers['range']).toBe('0-3');
+    expect(streamed.headers.location).toEqual(location);
     const chunk = (range: string, body: string) =>
       ask('PATCH', location, { headers: { 'content-range': range }, body });
 
     const early = await chunk('8-11', BYTES.slice(8, 12));
-    expect([early.status, codesOf(early), early.headers['range']]).toEqual([416, ['BLOB_UPLOAD_INVALID'], '0-3']);
+    expect(early.status).toBe(416);
+    expect(codesOf(early)).toEqual(['BLOB_UPLOAD_INVALID']);
+    expect(early.headers['range']).toBe('0-3');
     expect(codesOf(await chunk('4-8', BYTES.slice(4, 8)))).toEqual(['SIZE_INVALID']);
     expect(codesOf(await chunk('four', BYTES.slice(4, 8)))).toEqual(['BLOB_UPLOAD_INVALID']);
     expect((await chunk('4-7', BYTES.slice(4, 8))).headers['range']).toBe('0-7');
     const asked = await ask('GET', location);
-    expect([asked.status, asked.headers['range']]).toEqual([204, '0-7']);
+    expect(asked.status).toBe(204);
+    expect(asked.headers['range']).toBe('0-7');
 
     const finished = { headers: { 'content-range': `8-${BYTES.length - 1}` }, body: BYTES.slice(8) };
     expect((await ask('PUT', `${location}?digest=${digestOf(BYTES)}`, finished)).status).toBe(201);
@@ -66,13 +73,18 @@ describe('a blob is pushed to the registry', () => {
     const { ask, blobs, core } = await serveRegistry();
     const wrong = digestOf('other bytes');
     const single = await ask('POST', `${UPLOADS}?digest=${wrong}`, { body: BYTES });
-    expect([single.status, codesOf(single)]).toEqual([400, ['DIGEST_INVALID']]);
+    expect(single.status).toBe(400);
+    expect(codesOf(single)).toEqual(['DIGEST_INVALID']);
     const { location } = (await ask('POST', UPLOADS)).headers;
     const put = await ask('PUT', `${location}?digest=${wrong}`, { body: BYTES });
-    expect([put.status, codesOf(put)]).toEqual([400, ['DIGEST_INVALID']]);
+    expect(put.status).toBe(400);
+    expect(codesOf(put)).toEqual(['DIGEST_INVALID']);
     const again = await ask('PUT', `${location}?digest=${digestOf(BYTES)}`);
-    expect([again.status, codesOf(again)]).toEqual([404, ['BLOB_UPLOAD_UNKNOWN']]);
-    expect([blobs.stored.size, blobs.open_.size, core.replica.state.names.size]).toEqual([0, 0, 0]);
+    expect(again.status).toBe(404);
+    expect(codesOf(again)).toEqual(['BLOB_UPLOAD_UNKNOWN']);
+    expect(blobs.stored.size).toBe(0);
+    expect(blobs.open_.size).toBe(0);
+    expect(core.replica.state.names.size).toBe(0);
   });
 
   it('unless the client cancels it', async () => {
@@ -83,7 +95,9 @@ describe('a blob is pushed to the registry', () => {
     for (const method of ['GET', 'PATCH', 'PUT', 'DELETE']) {
       const path = method === 'PUT' ? `${location}?digest=${digestOf(BYTES)}` : String(location);
       const answer = await ask(method, path);
-      expect([method, answer.status, codesOf(answer)]).toEqual([method, 404, ['BLOB_UPLOAD_UNKNOWN']]);
+      expect(method).toEqual(method);
+      expect(answer.status).toBe(404);
+      expect(codesOf(answer)).toEqual(['BLOB_UPLOAD_UNKNOWN']);
     }
   });
 
@@ -91,7 +105,8 @@ describe('a blob is pushed to the registry', () => {
     const { ask, pushBlob } = await serveRegistry();
     const digest = await pushBlob('other', BYTES);
     const mounted = await ask('POST', `${UPLOADS}?mount=${digest}&from=other`);
-    expect([mounted.status, mounted.headers.location]).toEqual([201, `/v2/team/app/blobs/${digest}`]);
+    expect(mounted.status).toBe(201);
+    expect(mounted.headers.location).toBe(`/v2/team/app/blobs/${digest}`);
     expect((await ask('HEAD', `/v2/team/app/blobs/${digest}`)).status).toBe(200);
     const missing = await ask('POST', `${UPLOADS}?mount=${digestOf('never pushed')}&from=other`);
     expect(missing.status).toBe(202);
@@ -114,7 +129,8 @@ describe('a blob is pushed to the registry', () => {
     const { cluster } = core.replica.state;
     core.replica.state.cluster = { ...cluster!, level: 1 };
     const answer = await ask('POST', UPLOADS);
-    expect([answer.status, codesOf(answer)]).toEqual([409, ['UNSUPPORTED']]);
+    expect(answer.status).toBe(409);
+    expect(codesOf(answer)).toEqual(['UNSUPPORTED']);
     const empty = { schemaVersion: 2, layers: [] };
     const bySha512 = `sha512:${hash('sha512', JSON.stringify(empty))}`;
     expect((await putManifest('app', bySha512, empty)).status).toBe(409);

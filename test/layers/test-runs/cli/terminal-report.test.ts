@@ -94,7 +94,8 @@ it('omits the parent of a failed subtest, and the tests that passed before a cra
 
 it('announces no retries while the last batch ends', async () => {
   const { show, heartbeat } = openLog();
-  const [batch, last] = [batchOf(0, 'a'), { ...batchOf(1, 'b'), isRetry: false }];
+  const batch = batchOf(0, 'a');
+  const last = { ...batchOf(1, 'b'), isRetry: false };
   await show(listed('jest', testOf('a'), testOf('b')), ended(batch, ADDS), ended(last, ADDS));
   await show({ kind: 'batchEnded', batch, failures: [], open: 1 });
   expect(await heartbeat()).toBe('quorate: 2/2 files, 2 passed (10s)\n');

@@ -10,7 +10,9 @@ describe('quorate test on this machine', () => {
   it('reports a flaky test without failing, and writes each case once', async () => {
     const { run, verdicts, shared } = await shellSuite({ 'it\'s "ö" $x': ':', flaky: FLAKY }, {});
     const { code, stdout, stderr } = await run('--json', '--junit', join(shared.path, 'junit.xml'));
-    expect([code, stderr, JSON.parse(stdout).result]).toEqual([0, '', 'passed']);
+    expect(code).toBe(0);
+    expect(stderr).toBe('');
+    expect(JSON.parse(stdout).result).toBe('passed');
     expect(verdicts()).toEqual({ 'it\'s "ö" $x': 'passed', flaky: 'flaky' });
     expect(
       shared
@@ -41,7 +43,8 @@ describe('quorate test on this machine', () => {
     shared.write({ quorate: 'not a folder' });
     const { stdout, stderr } = await run('--json');
     const warning = (what: string) => ({ code: 'historyFailed', detail: expect.stringContaining(what) as string });
-    expect([stderr, JSON.parse(stdout).warnings]).toEqual(['', [warning('was not read'), warning('was not stored')]]);
+    expect(stderr).toBe('');
+    expect(JSON.parse(stdout).warnings).toEqual([warning('was not read'), warning('was not stored')]);
   });
 
   it('runs the program of an environment outside the project, also if workers get a PATH', async () => {
@@ -64,7 +67,8 @@ describe('quorate test on this machine', () => {
 
   it('counts a crash of a batch although it does not happen again', async () => {
     const { run, verdicts } = await shellSuite({ a: `${FLAKY} || kill -KILL 0`, b: ':' }, {});
-    expect([(await run('--batch-size', '2')).code, verdicts()]).toEqual([0, { a: 'flaky', b: 'passed' }]);
+    expect((await run('--batch-size', '2')).code).toBe(0);
+    expect(verdicts()).toEqual({ a: 'flaky', b: 'passed' });
   });
 
   it.each([
@@ -83,7 +87,8 @@ describe('quorate test on this machine', () => {
     const command = start('--batch-size', '3');
     const pid = await waitUntil('the test', () => shared.read('pid').trim() || null);
     command.interrupt();
-    expect([(await command.ended).code, verdicts()]).toEqual([130, { a: 'passed', b: 'notRun', c: 'notRun' }]);
+    expect((await command.ended).code).toBe(130);
+    expect(verdicts()).toEqual({ a: 'passed', b: 'notRun', c: 'notRun' });
     await waitUntil(
       'its end',
       () => !existsSync(`/proc/${pid}`) || readFileSync(`/proc/${pid}/cmdline`).length === 0 || null,
@@ -92,10 +97,8 @@ describe('quorate test on this machine', () => {
 
   it('leaves no results folder after a usage error', async () => {
     const { run, project } = await shellSuite({ a: ':' }, {});
-    expect([(await run('--image', 'debian')).code, existsSync(join(project.path, '.quorate-test'))]).toEqual([
-      2,
-      false,
-    ]);
+    expect((await run('--image', 'debian')).code).toBe(2);
+    expect(existsSync(join(project.path, '.quorate-test'))).toBe(false);
   });
 
   it.each([

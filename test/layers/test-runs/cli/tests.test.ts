@@ -132,7 +132,8 @@ describe('openHistory', () => {
     expect(history.samplesOf(FILE)).toMatchObject([{ ms: 1500, passed: false }]);
     await history.record(reportOf(CASE, 10, { '': ['passed'] }));
     const { samplesOf } = await open('new');
-    expect([samplesOf(CASE), samplesOf({ ...CASE, name: 'ab' })]).toMatchObject([[{ ms: 10 }], [{ ms: 500 }]]);
+    expect(samplesOf(CASE)).toMatchObject([{ ms: 10 }]);
+    expect(samplesOf({ ...CASE, name: 'ab' })).toMatchObject([{ ms: 500 }]);
   });
 
   it('removes expired files, but not those of a newer format', async () => {
@@ -144,7 +145,8 @@ describe('openHistory', () => {
     const history = await open();
     expect(history.samplesOf(CASE)).toEqual([]);
     await history.record(reportOf(CASE, 10, { '': ['passed'] }));
-    expect([stored().length, readFileSync(join(path, newer), 'utf8')]).toEqual([2, 'new']);
+    expect(stored().length).toBe(2);
+    expect(readFileSync(join(path, newer), 'utf8')).toBe('new');
   });
 
   it('reports an event and continues if the history cannot be read', async () => {

@@ -63,7 +63,8 @@ describe('runTests', () => {
       { kind: 'batchEnded', failures: [{ name: 'b.sh', output: 'wrong sum\n' }], open: 0 },
       { kind: 'finished', report, page },
     ]);
-    expect([report.result, existsSync(page)]).toEqual(['failed', true]);
+    expect(report.result).toBe('failed');
+    expect(existsSync(page)).toBe(true);
   });
 
   it('returns the results so far when the signal aborts', async () => {

@@ -81,10 +81,8 @@ describe('the record of a test run', () => {
     );
     replica.reload();
     replica.system(ended(1, 1));
-    expect([runOf(replica)?.state, replica.state.of(TestRunTables).testRuns.get('b')?.state]).toEqual([
-      'lost',
-      'passed',
-    ]);
+    expect(runOf(replica)?.state).toBe('lost');
+    expect(replica.state.of(TestRunTables).testRuns.get('b')?.state).toBe('passed');
     expect(replica.state.of(TestRunTables).openTestRuns.size).toBe(0);
     const late = [updateTestRun('a', 1, { result: 'passed' }), createTestRun('c', { job })];
     expect(replica.local(...late)).toMatchObject([{ code: 'alreadyFinal' }, { code: 'alreadyFinal' }]);
@@ -129,6 +127,7 @@ describe('the record of a test run', () => {
     replica.pass(LIMITS.testRunTtlMs - 1);
     expect(storageOf(replica.state, 'p').files).toBe(90);
     replica.pass(1);
-    expect([storageOf(replica.state, 'p').files, replica.state.of(TestRunTables).testRuns.size]).toEqual([0, 0]);
+    expect(storageOf(replica.state, 'p').files).toBe(0);
+    expect(replica.state.of(TestRunTables).testRuns.size).toBe(0);
   });
 });

@@ -29,7 +29,9 @@ const MIB = 1024 * 1024;
 /** A tree of two folders and two files, and a blob. */
 async function setUp() {
   const cluster = await BackedUpCluster.create();
-  const [top, deep, single] = [cluster.add('top'), cluster.add('deep'), cluster.add('single')];
+  const top = cluster.add('top');
+  const deep = cluster.add('deep');
+  const single = cluster.add('single');
   const folder = cluster.addFolder([deep]);
   cluster.names.set('tree', { content: 'tree', digest: cluster.addFolder([top, top], [folder]) });
   cluster.names.set('blob', { content: 'blob', digest: single });
@@ -181,7 +183,9 @@ describe.each([1, 3])('a log that is not archived yet at level %i', (level) => {
   /** Before each state is read, one more job ends. */
   async function withJobs(beforeState: (replica: TestReplica, n: number, pack: string) => void = () => {}) {
     const parts = await setUp();
-    const [replica, pack, states] = [new TestReplica(), formatName(parts.cluster.add('logs')), { read: 0 }];
+    const replica = new TestReplica();
+    const pack = formatName(parts.cluster.add('logs'));
+    const states = { read: 0 };
     replica.system({ kind: 'createCluster', clusterId: 'c', auth: 'loopbackOpen' }, register(R1, I1));
     for (let next = 2; next <= level; next += 1) replica.system({ kind: 'raiseLevel', level: next });
     parts.cluster.records = () => {
@@ -270,7 +274,8 @@ describe('a damaged backup', () => {
 
   test('does not hide the others in the list', async () => {
     const { cluster, target, quorate } = await setUp();
-    const [{ backup: bad }, { backup: good }] = [await cluster.backUp(), await cluster.backUp()];
+    const { backup: bad } = await cluster.backUp();
+    const { backup: good } = await cluster.backUp();
     await truncate(join(target.name, 'backups', bad.id), 10);
     expect(await quorate(['backup', 'list', target.name])).toMatchObject({
       code: 1,

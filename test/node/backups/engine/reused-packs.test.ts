@@ -124,10 +124,8 @@ describe('a backup that reuses packs', () => {
     const foreign = encodeManifest({ ...manifest, clusterId: 'other', madeAt, packs: [] });
     await cluster.target.put(`backups/${foreign.id}`, foreign.bytes);
     await retirePack(cluster.target, ids[0] ?? '');
-    expect([await cluster.backUp(), await cluster.backUp()]).toMatchObject([
-      { damagedPacks: [ids[0]] },
-      { damagedPacks: [] },
-    ]);
+    expect(await cluster.backUp()).toMatchObject({ damagedPacks: [ids[0]] });
+    expect(await cluster.backUp()).toMatchObject({ damagedPacks: [] });
   });
 
   test('takes a bad sector for damage, but no other error of the disk', async () => {

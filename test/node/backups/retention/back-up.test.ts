@@ -66,7 +66,9 @@ function hooked(target: Target, hook: (change: string) => unknown): Target {
 describe('keeping the last backups', () => {
   it('removes older ones and what only they need, and nothing else', async () => {
     const { target, make, intactBackups } = await setUp();
-    const [first, second, third] = [await make('a'), await make('b'), await make('c')];
+    const first = await make('a');
+    const second = await make('b');
+    const third = await make('c');
     await target.put('packs/notes.txt', Buffer.from('of the operator'));
     const last = await make('a', { keep: 2 });
     expect(last.removal).toMatchObject({ kind: 'done', backups: [second.backup.id, first.backup.id] });
@@ -116,7 +118,8 @@ describe('keeping the last backups', () => {
     const { id, ...manifest } = (await make('a')).backup;
     const at = (index: number, year: number) =>
       encodeManifest({ ...manifest, state: { ...manifest.state, index }, madeAt: `${year}-01-01T00:00:00.000Z` });
-    const [earlier, later] = [at(manifest.state.index - 1, 2999), at(manifest.state.index + 1, 1969)];
+    const earlier = at(manifest.state.index - 1, 2999);
+    const later = at(manifest.state.index + 1, 1969);
     for (const other of [earlier, later]) await target.put(`backups/${other.id}`, other.bytes);
     expect(await keepOnly({ id, ...manifest })).toMatchObject({ backups: [earlier.id] });
     expect(await listBackupIds(target)).toEqual([later.id, id]);
@@ -253,7 +256,8 @@ describe('the locks of a target', () => {
 
   it('are renewed', async () => {
     const { target } = await setUp();
-    let [now, writes] = [0, 0];
+    let now = 0;
+    let writes = 0;
     const slow = hooked(target, () => ([now, writes] = [now + times.expiryMs / 10, writes + 1]));
     await using lock = await Lock.announce(slow, 'backup', { ...times, renewMs: 1, now: () => now }, signal);
     await waitUntil('renewals', () => (writes > 10 || lock.signal.aborted ? true : null), { everyMs: 1 });
@@ -394,7 +398,9 @@ describe.each([
 
   it('makes room in a full target, and keeps the secrets', async () => {
     const { target, make } = await setUp();
-    const [first, second, last] = [await make('a', { passphrase: 'a passphrase' }), await make('b'), await make('c')];
+    const first = await make('a', { passphrase: 'a passphrase' });
+    const second = await make('b');
+    const last = await make('c');
     expect(await run(full(target), { signal })).toEqual({ backups: [], bytes: 0 });
     expect(await run(full(target), { keep: 1, signal })).toMatchObject({
       backups: [second.backup.id],

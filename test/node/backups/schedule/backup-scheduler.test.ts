@@ -161,7 +161,8 @@ describe('the schedule for backups', () => {
     const first = await cluster.backup(1);
     cluster.set('/other');
     for (let turn = 0; turn < 5; turn += 1) await new Promise((resolve) => setImmediate(resolve));
-    expect([first.signal.aborted, cluster.started.length]).toEqual([true, 1]);
+    expect(first.signal.aborted).toBe(true);
+    expect(cluster.started.length).toBe(1);
     first.reject(new Error('aborted'));
     const second = await cluster.backup(2);
     cluster.replica.local({ kind: 'deleteBackupSchedule' });

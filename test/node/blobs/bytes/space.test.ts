@@ -68,9 +68,11 @@ test('the unfinished uploads of a team count together, until they end', async ()
 
 test('a store is nearly full if its disk is, but still asks for the copies that fit', () => {
   const { room, space } = spaceOn(10 * GIB);
-  expect([space.isNearlyFull, space.isFull]).toEqual([false, false]);
+  expect(space.isNearlyFull).toBe(false);
+  expect(space.isFull).toBe(false);
   room.free = 2 * GIB;
-  expect([space.isNearlyFull, space.isFull]).toEqual([true, false]);
+  expect(space.isNearlyFull).toBe(true);
+  expect(space.isFull).toBe(false);
 });
 
 test('a store that has just evicted is nearly full, but still asks for the copies that fit', () => {
@@ -79,7 +81,8 @@ test('a store that has just evicted is nearly full, but still asks for the copie
     { disk, folder: '/', used: () => 63 * GIB, evict: async () => 0, expectShare: async () => {} },
     { capacityBytes: 64 * GIB, limits: BLOB_LIMITS },
   );
-  expect([space.isNearlyFull, space.isFull]).toEqual([true, false]);
+  expect(space.isNearlyFull).toBe(true);
+  expect(space.isFull).toBe(false);
 });
 
 test('a blob is not refused because another one arrives during the eviction', async () => {

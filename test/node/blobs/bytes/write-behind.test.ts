@@ -18,7 +18,8 @@ function setUp(failing = 0) {
 
 test.each([1, 7, 999, 1000, 1001, 5000])('writes chunks of %i bytes in order from a reused buffer', async (size) => {
   const { writes, written } = setUp();
-  const [all, reused] = [randomBytes(12_345), Buffer.alloc(size)];
+  const all = randomBytes(12_345);
+  const reused = Buffer.alloc(size);
   for (let at = 0; at < all.length; at += size) await writes.add(reused.subarray(0, all.copy(reused, 0, at)));
   await writes.flush();
   expect(Buffer.concat(written).equals(all)).toBe(true);

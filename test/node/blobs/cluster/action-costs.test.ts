@@ -50,7 +50,8 @@ test('a surplus copy stays until the holders have accepted theirs', async () => 
   expect(await a.figures()).toMatchObject({ blobs: 1, surplusRemoved: 0 });
   isSecondHolderFailing = false;
   await expect.poll(async () => (await a.figures()).surplusRemoved).toBe(1);
-  expect([(await b.figures()).blobs, (await c.figures()).blobs]).toEqual([1, 1]);
+  expect((await b.figures()).blobs).toBe(1);
+  expect((await c.figures()).blobs).toBe(1);
 });
 
 test('blobs that are misplaced during the pause after a review are reviewed when it ends', async () => {
@@ -71,7 +72,8 @@ describe('costs', () => {
     const { a, b, c, sent } = await startMembers();
     await a.putMany(blobsOf('bc', 100), { keepUntil: Date.now() + 600_000 });
     await expect.poll(async () => (await a.figures()).surplusRemoved).toBe(100);
-    expect([(await b.figures()).blobs, (await c.figures()).blobs]).toEqual([100, 100]);
+    expect((await b.figures()).blobs).toBe(100);
+    expect((await c.figures()).blobs).toBe(100);
     // The first review of all blobs may come before or after the put.
     expect(sent.filter((kind) => kind !== 'have').length).toBeLessThanOrEqual(6);
     expect(sent.length).toBeLessThanOrEqual(20);
@@ -87,18 +89,22 @@ describe('costs', () => {
 
   test('the other members are asked once for the result of an action that is then executed', async () => {
     const { a, b, sent } = await startMembers();
-    const [here, there] = [await a.results(), await b.results()];
+    const here = await a.results();
+    const there = await b.results();
     const key = blobsOf('bc', 1)[0]?.name.hash ?? '';
-    expect([await here.get(key), await here.get(key, 'again')]).toEqual([null, null]);
+    expect(await here.get(key)).toBeNull();
+    expect(await here.get(key, 'again')).toBeNull();
     expect(sent).toEqual(['readResult', 'readResult']);
     await there.put(key, Uint8Array.of(1));
-    expect([(await here.get(key))?.[0], (await here.get(key, 'again'))?.[0]]).toEqual([1, 1]);
+    expect((await here.get(key))?.[0]).toBe(1);
+    expect((await here.get(key, 'again'))?.[0]).toBe(1);
   });
 });
 
 test('the other members are asked again for a result that was missing long ago', async () => {
   const { a, b } = await startMembers();
-  const [here, there] = [await a.results(), await b.results()];
+  const here = await a.results();
+  const there = await b.results();
   const key = blobsOf('bc', 1)[0]?.name.hash ?? '';
   await here.get(key);
   await there.put(key, Uint8Array.of(1));

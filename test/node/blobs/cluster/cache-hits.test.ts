@@ -65,7 +65,8 @@ test('below its level, a member keeps no result that it would not see replaced',
 
 test('the outputs of a hit are looked up elsewhere only until the small ones are here', async () => {
   const { a, b, asked } = await startWithLookUps();
-  const [small, large] = [blobOf('bc'), blobOf('bc', BLOB_LIMITS.spareCopyBytes + 1)];
+  const small = blobOf('bc');
+  const large = blobOf('bc', BLOB_LIMITS.spareCopyBytes + 1);
   await b.putMany([small, large], UNKEPT);
   expect(await a.resultBlobs.missing([small.name, large.name], 'web')).toEqual([]);
   await expect.poll(() => a.areHere([small.name, large.name])).toEqual([true, false]);

@@ -12,7 +12,8 @@ const UPLOAD = { keepUntil: null };
 test('below level 3 each blob is copied as older members expect it', async () => {
   const { a, sent } = await startMembers(undefined, 2);
   await a.putMany(BLOBS, UPLOAD);
-  expect([(await a.figures()).copied, sent.includes('giveMany')]).toEqual([100, false]);
+  expect((await a.figures()).copied).toBe(100);
+  expect(sent.includes('giveMany')).toBe(false);
 });
 
 test('the copies that a member refuses go to the next one before the batch is acknowledged', async () => {
@@ -20,7 +21,8 @@ test('the copies that a member refuses go to the next one before the batch is ac
     if (kind === 'giveMany' && at === 'b') throw new Fault('diskFull', 'no room');
   });
   await a.putMany(BLOBS, UPLOAD);
-  expect([(await c.figures()).blobs, (await b.figures()).blobs]).toEqual([100, 0]);
+  expect((await c.figures()).blobs).toBe(100);
+  expect((await b.figures()).blobs).toBe(0);
 });
 
 test('a batch without a second copy is refused, and is called present only once it has one', async () => {
@@ -33,7 +35,8 @@ test('a batch without a second copy is refused, and is called present only once 
   await expect(a.missing(names)).rejects.toMatchObject({ code: 'peerUnreachable' });
   isRefused = false;
   expect(await b.missing(names)).toEqual([]);
-  const [atB, atC] = [await b.areHere(names), await c.areHere(names)];
+  const atB = await b.areHere(names);
+  const atC = await c.areHere(names);
   expect(names.filter((_, at) => !atB[at] && !atC[at])).toEqual([]);
 });
 
@@ -48,7 +51,8 @@ test('a member that has handed over gets no more copies, and does not count its 
 test('a large blob in a batch is stored and copied, too', async () => {
   const { a } = await startMembers();
   const stored = await a.putMany([BLOBS[0]!, ...heldBlobs(1, 300_000), BLOBS[1]!], UPLOAD);
-  expect([stored.map(({ size }) => size), (await a.figures()).copied]).toEqual([[4096, 300_000, 4096], 3]);
+  expect(stored.map(({ size }) => size)).toEqual([4096, 300_000, 4096]);
+  expect((await a.figures()).copied).toBe(3);
 });
 
 test.each([
@@ -68,6 +72,7 @@ describe('costs', () => {
   test('the copies of a batch take one request to each member', async () => {
     const { a, sent } = await startMembers();
     await a.putMany(BLOBS, UPLOAD);
-    expect([[...sent], (await a.figures()).copied]).toEqual([['giveMany', 'giveMany'], 100]);
+    expect([...sent]).toEqual(['giveMany', 'giveMany']);
+    expect((await a.figures()).copied).toBe(100);
   });
 });

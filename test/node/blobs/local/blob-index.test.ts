@@ -27,7 +27,8 @@ test('keeps rows, totals and the store id across a restart', async () => {
   await index.close();
   const again = await open(folder);
   expect(again.storeId).toBe(index.storeId);
-  expect([again.blobs, again.bytes]).toEqual([2, 30]);
+  expect(again.blobs).toBe(2);
+  expect(again.bytes).toBe(30);
   expect(await again.rows([c, b, a])).toEqual([
     null,
     { size: 20, lastUse: 2000, inline: false },
@@ -55,7 +56,9 @@ test('removes a blob together with its entry in the order of use', async () => {
   const index = await open(await tempFolder());
   await index.set(a, { size: 10, lastUse: 1000, inline: false }, null);
   await index.remove(a, { size: 10, lastUse: 1000, inline: false });
-  expect([index.blobs, index.bytes, await index.row(a)]).toEqual([0, 0, null]);
+  expect(index.blobs).toBe(0);
+  expect(index.bytes).toBe(0);
+  expect(await index.row(a)).toBeNull();
   expect((await index.leastUsed({ limit: 10, after: null })).blobs).toEqual([]);
 });
 
@@ -78,7 +81,8 @@ test('repairs an index that cannot be opened, under a new store id', async () =>
   await rot(folder, (file) => file.startsWith('MANIFEST'));
   const again = await open(folder);
   expect(again.storeId).not.toBe(index.storeId);
-  expect([again.blobs, again.bytes]).toEqual([2, 20]);
+  expect(again.blobs).toBe(2);
+  expect(again.bytes).toBe(20);
   expect(await again.bytesOf(b)).toEqual(new Uint8Array(sample(1, 10)));
 });
 
@@ -108,7 +112,8 @@ test('counts blobs of a write that reached the disk although it failed', async (
   await expect(index.add(a, sample(1, 10), { lastUse: 500, sync: true })).rejects.toMatchObject({ code: 'diskFailed' });
   await index.add(b, sample(2, 20), { lastUse: 500, sync: true });
   expect(await index.rows([a, b])).toMatchObject([{ size: 10 }, { size: 20 }]);
-  expect([index.blobs, index.bytes]).toEqual([2, 30]);
+  expect(index.blobs).toBe(2);
+  expect(index.bytes).toBe(30);
 });
 
 test('makes a blob durable together with all its entries', async () => {
@@ -156,7 +161,8 @@ test('starts over when nothing in the index can be read', async () => {
   await rot(folder, (file) => !file.startsWith('LOCK'));
   const again = await open(folder);
   expect(again.storeId).not.toBe(index.storeId);
-  expect([again.blobs, await again.row(a)]).toEqual([0, null]);
+  expect(again.blobs).toBe(0);
+  expect(await again.row(a)).toBeNull();
 });
 
 async function rot(folder: string, which: (file: string) => boolean): Promise<void> {

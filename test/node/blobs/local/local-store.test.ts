@@ -92,7 +92,8 @@ describe('a blob of a few KiB', () => {
     const part = await again.open(NAMED, { start: 3, end: 7 });
     expect((await bytesOf(part.stream)).equals(TINY.subarray(3, 7))).toBe(true);
     expect(await again.remove(NAMED)).toBe(true);
-    expect([again.index.bytes, await again.index.bytesOf(NAMED)]).toEqual([0, null]);
+    expect(again.index.bytes).toBe(0);
+    expect(await again.index.bytesOf(NAMED)).toBeNull();
   });
 
   test('is synced with its row, or later when durability is required', async () => {
@@ -105,7 +106,8 @@ describe('a blob of a few KiB', () => {
     const options = { size: early.length, keepUntil: null, acknowledge: 'written' } as const;
     await store.put(nameOf(early), chunksOf(early), options);
     await store.useAll([nameOf(early)], 'written');
-    expect([add.mock.lastCall?.[2].sync, sync.mock.calls.length]).toEqual([false, 0]);
+    expect(add.mock.lastCall?.[2].sync).toBe(false);
+    expect(sync.mock.calls.length).toBe(0);
     await store.useAll([nameOf(early)], 'durable');
     await store.put(nameOf(early), chunksOf(early), { ...options, acknowledge: 'durable' });
     expect(sync.mock.calls.map(([name]) => name)).toEqual([nameOf(early)]);
@@ -116,7 +118,8 @@ describe('a blob of a few KiB', () => {
     const store = await openStore(await tempFolder());
     const add = store.index.add.bind(store.index);
     const sync = vi.spyOn(store.index, 'sync');
-    const [written, acknowledged] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const written = Promise.withResolvers<void>();
+    const acknowledged = Promise.withResolvers<void>();
     // Other callers can read the row before the writer learns that it is written.
     vi.spyOn(store.index, 'add').mockImplementationOnce(async (...given) => {
       await add(...given);
@@ -152,7 +155,8 @@ describe('a blob of a few KiB', () => {
       return null;
     });
     expect((await read(store, NAMED)).equals(TINY)).toBe(true);
-    expect([await store.stat(NAMED), store.damaged]).toEqual([{ size: TINY.length }, 0]);
+    expect(await store.stat(NAMED)).toEqual({ size: TINY.length });
+    expect(store.damaged).toBe(0);
   });
 
   test('is not promised to other nodes when the index has lost its bytes', async () => {
@@ -167,7 +171,9 @@ describe('a blob of a few KiB', () => {
     store.setHooks({ onLost: ({ hash }) => lost.push(hash) });
     await store.index.add(NAMED, Buffer.from(TINY).fill(0, 9, 10), { lastUse: 0, sync: false });
     await expect(read(store, NAMED)).rejects.toMatchObject({ code: 'notFound' });
-    expect([await store.stat(NAMED), store.damaged, lost]).toEqual([null, 1, [NAMED.hash]]);
+    expect(await store.stat(NAMED)).toBeNull();
+    expect(store.damaged).toBe(1);
+    expect(lost).toEqual([NAMED.hash]);
     expect(await store.put(NAMED, chunksOf(TINY), SIZED)).toMatchObject({ existed: false });
   });
 
@@ -184,7 +190,8 @@ describe('a blob of a few KiB', () => {
       const wrong = store.put(NAMED, chunksOf(bytes), { ...SIZED, size });
       await expect(wrong).rejects.toMatchObject({ code: 'hashMismatch' });
     }
-    expect([await store.stat(NAMED), store.index.blobs]).toEqual([null, 0]);
+    expect(await store.stat(NAMED)).toBeNull();
+    expect(store.index.blobs).toBe(0);
   });
 });
 
@@ -238,10 +245,12 @@ describe('a blob', () => {
     expect(await again.stat(NAME)).toEqual({ size: HELLO.length });
     expect((await read(again, NAME)).equals(HELLO)).toBe(true);
     const part = await again.open(NAME, { start: HELLO.length - 5, end: HELLO.length + 100 });
-    expect([part.size, (await bytesOf(part.stream)).toString()]).toEqual([HELLO.length, 'world']);
+    expect(part.size).toEqual(HELLO.length);
+    expect((await bytesOf(part.stream)).toString()).toBe('world');
     expect((await bytesOf((await again.open(NAME, { start: 0, end: 5 })).stream)).toString()).toBe('hello');
     expect(await readFile(join(folder, 'sha256', NAME.hash.slice(0, 2), NAME.hash))).toEqual(HELLO);
-    expect([again.index.blobs, again.index.bytes]).toEqual([1, HELLO.length]);
+    expect(again.index.blobs).toBe(1);
+    expect(again.index.bytes).toEqual(HELLO.length);
   });
 
   test('may be empty', async () => {
@@ -314,7 +323,9 @@ describe('a blob', () => {
     await expect(read(store, NAME)).rejects.toMatchObject({ code: 'corrupt' });
     expect(await store.stat(NAME)).toBeNull();
     expect(await readFile(join(folder, 'damaged', NAME.hash))).toEqual(bytes);
-    expect([lost, store.damaged, store.index.bytes]).toEqual([[NAME.hash], 1, 0]);
+    expect(lost).toEqual([NAME.hash]);
+    expect(store.damaged).toBe(1);
+    expect(store.index.bytes).toBe(0);
     expect((await put(store, HELLO)).existed).toBe(false);
     expect((await read(store, NAME)).equals(HELLO)).toBe(true);
   });
@@ -390,7 +401,8 @@ describe('a file of this machine', () => {
     await writeFile(path, HELLO);
     await expect(store.adopt(NAME, path, { keepUntil: null })).rejects.toMatchObject({ code: 'diskFull' });
     expect(await filesIn(join(folder, 'blobs'))).toEqual([]);
-    expect([disk.filesOpen(), (await stat(path)).nlink]).toEqual([0, 1]);
+    expect(disk.filesOpen()).toBe(0);
+    expect((await stat(path)).nlink).toBe(1);
   });
 
   test('is linked into the folder of blobs only once it has room there', async () => {
@@ -464,7 +476,8 @@ describe('nothing is left of', () => {
     const wrong = store.put(NAME, chunksOf(Buffer.from('not hello')), UNKNOWN);
     await expect(wrong).rejects.toMatchObject({ code: 'hashMismatch' });
     expect(await filesIn(folder)).toEqual([]);
-    expect([await store.stat(NAME), store.index.blobs]).toEqual([null, 0]);
+    expect(await store.stat(NAME)).toBeNull();
+    expect(store.index.blobs).toBe(0);
   });
 
   test('too many bytes, which are not read completely', async () => {
@@ -568,7 +581,8 @@ describe('space', () => {
     const store = await openStore(await tempFolder(), { capacityBytes: 2 * KIB });
     const pinned = sample(1, 2 * KIB);
     await put(store, pinned);
-    expect([await store.pin(nameOf(pinned), 60_000), await store.remove(nameOf(pinned))]).toEqual([true, false]);
+    expect(await store.pin(nameOf(pinned), 60_000)).toBe(true);
+    expect(await store.remove(nameOf(pinned))).toBe(false);
     await put(store, sample(2, KIB));
     expect(await store.stat(nameOf(pinned))).toBeNull();
   });

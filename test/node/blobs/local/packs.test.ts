@@ -78,10 +78,13 @@ describe('a batch', () => {
     const store = await packing({}, before.layout.folder);
     await check(store);
     const { name, bytes } = BLOBS[42]!;
-    expect([store.index.blobs, store.index.bytes, await absentIn(store)]).toEqual([100, 100 * SIZE, []]);
+    expect(store.index.blobs).toBe(100);
+    expect(store.index.bytes).toEqual(100 * SIZE);
+    expect(await absentIn(store)).toEqual([]);
     expect((await read(store, name)).equals(bytes)).toBe(true);
     expect(await bytesOf((await store.open(name, { start: 5, end: 9 })).stream)).toEqual(bytes.subarray(5, 9));
-    expect([await store.pin(name, 1), (await put(store, bytes)).existed]).toEqual([true, true]);
+    expect(await store.pin(name, 1)).toBe(true);
+    expect((await put(store, bytes)).existed).toBe(true);
     expect(await store.readMany([{ ...name, size: SIZE + 1 }])).toEqual([null]);
   });
 
@@ -116,7 +119,8 @@ describe('a batch', () => {
       disk: { ...disk, create: async (path) => ({ ...(await disk.create(path)), [step]: fail }) },
     });
     await expect(store.putMany(BLOBS, UPLOAD)).rejects.toMatchObject({ code: 'diskFailed' });
-    expect([store.index.blobs, await packsOf(store)]).toEqual([0, []]);
+    expect(store.index.blobs).toBe(0);
+    expect(await packsOf(store)).toEqual([]);
   });
 });
 
@@ -127,7 +131,8 @@ describe('a damaged pack', () => {
     store.setHooks({ onLost });
     await store.putMany(BLOBS, UPLOAD);
     await damage(store, BLOBS[7]!);
-    expect([await absentIn(store), onLost.mock.calls]).toEqual([[7], [[BLOBS[7]!.name, SIZE]]]);
+    expect(await absentIn(store)).toEqual([7]);
+    expect(onLost.mock.calls).toEqual([[BLOBS[7]!.name, SIZE]]);
     await damage(store, BLOBS[8]!);
     expect((await store.putMany(BLOBS, UPLOAD)).filter(({ existed }) => !existed)).toHaveLength(2);
     expect(await absentIn(store)).toEqual([]);
@@ -139,7 +144,9 @@ describe('a damaged pack', () => {
     await rm((await packsOf(store))[0]!);
     expect(await store.pin(BLOBS[0]!.name, 1)).toBe(false);
     await check(store);
-    expect([store.index.blobs, store.index.packs.size, store.index.wastedBytes]).toEqual([0, 0, 0]);
+    expect(store.index.blobs).toBe(0);
+    expect(store.index.packs.size).toBe(0);
+    expect(store.index.wastedBytes).toBe(0);
   });
 
   test('keeps the blobs that its table no longer lists, until they are removed', async () => {
@@ -184,7 +191,9 @@ describe('a damaged pack', () => {
     store.setHooks({ onPackFault });
     await check(store);
     await check(store);
-    expect([store.index.blobs, onPackFault.mock.calls.length, (await packsOf(store)).length]).toEqual([100, 1, 2]);
+    expect(store.index.blobs).toBe(100);
+    expect(onPackFault.mock.calls.length).toBe(1);
+    expect((await packsOf(store)).length).toBe(2);
   });
 
   test('loses only the blob on a bad sector, and scrubbing continues after it', async () => {
@@ -222,7 +231,8 @@ describe('a damaged pack', () => {
     await truncate((await packsOf(before))[0]!, (await bytesOfPacks(before)) - cut);
     const store = await packing({}, before.layout.folder);
     await check(store);
-    expect([await absentIn(store), store.index.blobs]).toEqual([absent, 100 - absent.length]);
+    expect(await absentIn(store)).toEqual(absent);
+    expect(store.index.blobs).toEqual(100 - absent.length);
     expect(await packsOf(store)).toHaveLength(absent.length === 100 ? 0 : 1);
   });
 });
@@ -238,7 +248,9 @@ describe('the space of removed blobs', () => {
     await removeAll(store, BLOBS.slice(50));
     await damage(store, BLOBS[3]!);
     const [, absent] = await Promise.all([store.reclaim(), absentIn(store, BLOBS.slice(10, 50))]);
-    expect([absent, store.damaged, await absentIn(store, BLOBS.slice(0, 50))]).toEqual([[], 1, [3]]);
+    expect(absent).toEqual([]);
+    expect(store.damaged).toBe(1);
+    expect(await absentIn(store, BLOBS.slice(0, 50))).toEqual([3]);
     expect(await bytesOfPacks(store)).toBeLessThan(50 * SIZE);
     const { blobs } = await store.index.leastUsed({ limit: 1, after: null });
     expect(blobs).toMatchObject([{ lastUse: keepUntil, account: 'team' }]);
@@ -261,9 +273,11 @@ describe('the space of removed blobs', () => {
     await removeAll(store, BLOBS.slice(10));
     create.mockRejectedValueOnce(new Fault('diskFull', 'the disk is full'));
     await store.reclaim();
-    expect([await absentIn(store, BLOBS.slice(0, 10)), store.index.wastedBytes]).toEqual([[], 90 * SIZE]);
+    expect(await absentIn(store, BLOBS.slice(0, 10))).toEqual([]);
+    expect(store.index.wastedBytes).toEqual(90 * SIZE);
     await store.reclaim();
-    expect([await absentIn(store, BLOBS.slice(0, 10)), store.index.wastedBytes]).toEqual([[], 0]);
+    expect(await absentIn(store, BLOBS.slice(0, 10))).toEqual([]);
+    expect(store.index.wastedBytes).toBe(0);
   });
 
   test('is left for the next start when the node stops', async () => {
@@ -300,7 +314,8 @@ describe('the space of removed blobs', () => {
     await store.putMany(heldBlobs(5, SIZE, 100), UPLOAD);
     expect(store.eviction.evicted).toBe(0);
     await store.putMany(heldBlobs(10, SIZE, 105), UPLOAD);
-    expect([store.eviction.evicted, store.index.wastedBytes]).toEqual([5, 0]);
+    expect(store.eviction.evicted).toBe(5);
+    expect(store.index.wastedBytes).toBe(0);
   });
 });
 

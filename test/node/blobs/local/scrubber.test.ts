@@ -38,7 +38,8 @@ test('blobs with changed or missing bytes are found and set aside; the others st
   start(store, () => 10_000_000);
   await until(() => lost.length === 2);
   expect(new Set(lost)).toEqual(new Set([nameOf(blobs[10]!).hash, nameOf(blobs[20]!).hash]));
-  expect([store.damaged, store.index.blobs]).toEqual([2, 98]);
+  expect(store.damaged).toBe(2);
+  expect(store.index.blobs).toBe(98);
   expect(await filesIn(folder)).toHaveLength(100);
 });
 

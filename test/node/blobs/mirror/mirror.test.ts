@@ -66,7 +66,8 @@ it('a member that cannot reach a registry is not waited for again, for some minu
   const { provideAll, time } = await mirrorAmong(CUT_OFF, ABLE);
   for (const _ of [1, 2]) {
     const asked = await provideAll();
-    expect([asked.get(CUT_OFF)?.length, asked.get(ABLE)?.length]).toEqual([1, BLOBS.length]);
+    expect(asked.get(CUT_OFF)?.length).toBe(1);
+    expect(asked.get(ABLE)?.length).toEqual(BLOBS.length);
     expect((await provideAll()).has(CUT_OFF)).toBe(false);
     time.now += BLOB_LIMITS.mirrorAvoidMs;
   }
@@ -101,5 +102,6 @@ it('waits for the whole layer if a member of an earlier version fetches it', asy
     { registries: [{ name: REGISTRY, origin: 'http://127.0.0.1:1' }], limits: { ...BLOB_LIMITS, mirrorHoldMs: 1 } },
   );
   const content: MirroredContent = { repository: { registry: REGISTRY, path: 'app' }, kind: 'blob', name: BLOBS[0]! };
-  expect([await mirror.beginFetch(content), refusals]).toEqual([null, 2]);
+  expect(await mirror.beginFetch(content)).toBeNull();
+  expect(refusals).toBe(2);
 });

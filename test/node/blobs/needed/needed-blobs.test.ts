@@ -105,10 +105,12 @@ describe('what jobs need', () => {
     await needed.mark();
     needed.change({ kind: 'some', added: treesOf([other]), dropped: treesOf([one]) });
     await needed.mark();
-    expect([has(textOf('one')), has(textOf('other'))]).toEqual([true, true]);
+    expect(has(textOf('one'))).toBe(true);
+    expect(has(textOf('other'))).toBe(true);
     expect(needed.forgetStale()).toBe(true);
     await needed.mark();
-    expect([has(textOf('one')), has(textOf('other'))]).toEqual([false, true]);
+    expect(has(textOf('one'))).toBe(false);
+    expect(has(textOf('other'))).toBe(true);
     expect(needed.forgetStale()).toBe(false);
   });
 
@@ -143,18 +145,23 @@ describe('what jobs need', () => {
 
   it('includes single blobs, of which none is read', async () => {
     const { folders, needed, has } = setUp();
-    const [layer, other] = [textOf('layer'), textOf('other')];
+    const layer = textOf('layer');
+    const other = textOf('other');
     needed.change({ kind: 'all', needed: blobsOf(layer) });
     await needed.mark();
-    expect([has(layer), has(other), folders.reads]).toEqual([true, false, []]);
+    expect(has(layer)).toBe(true);
+    expect(has(other)).toBe(false);
+    expect(folders.reads).toEqual([]);
     const none = treesOf([]);
     needed.change({ kind: 'some', added: blobsOf(other), dropped: none });
     needed.change({ kind: 'some', added: none, dropped: blobsOf(layer) });
     await needed.mark();
-    expect([has(layer), has(other)]).toEqual([true, true]);
+    expect(has(layer)).toBe(true);
+    expect(has(other)).toBe(true);
     expect(needed.forgetStale()).toBe(true);
     await needed.mark();
-    expect([has(layer), has(other)]).toEqual([false, true]);
+    expect(has(layer)).toBe(false);
+    expect(has(other)).toBe(true);
   });
 
   it('is unknown while there are too many folders', async () => {
@@ -176,11 +183,13 @@ describe('what a project keeps', () => {
 
   it('counts a file once, whatever the number of its trees, and is exact after a drop', async () => {
     const { folders, needed } = setUp();
-    const [one, other] = [folders.add([file('tool'), file('one')]), folders.add([file('tool'), file('other')])];
+    const one = folders.add([file('tool'), file('one')]);
+    const other = folders.add([file('tool'), file('other')]);
     needed.change(all(...inputs(one), ...inputs(other), ...inputs(one, 'a/web'), ...inputs(one, 'b'), ...blobsOf(one)));
     const sizes = { a: 3 * MB + one.size + other.size, 'a/web': 2 * MB + one.size };
     const size = await needed.measure('a/web', 'all');
-    expect([Object.fromEntries(size.inputs), size.bytes]).toEqual([sizes, sizes.a + sizes['a/web'] + 5]);
+    expect(Object.fromEntries(size.inputs)).toEqual(sizes);
+    expect(size.bytes).toEqual(sizes.a + sizes['a/web'] + 5);
     needed.change({ kind: 'some', added: [], dropped: inputs(other) });
     expect((await needed.measure('a', 'exactJobs')).inputs.get('a')).toBe(2 * MB + one.size);
   });
@@ -281,14 +290,16 @@ describe('what a project keeps', () => {
     needed.change({ kind: 'limits', limits: { quotas: new Map(), exempt: 'all' } });
     needed.change(all(...blobsOf(textOf('layer')), ...inputs(folders.add([file('input')]), 'b')));
     await needed.mark();
-    expect([has(textOf('layer')), has(file('input'))]).toEqual([true, true]);
+    expect(has(textOf('layer'))).toBe(true);
+    expect(has(file('input'))).toBe(true);
   });
 
   it('does not stop all eviction by the number of its folders', async () => {
     const { folders, needed, has } = setUp({ neededFolders: 8, projectFolders: 4 });
     const trees = Array.from({ length: 20 }, (_, at) => formatName(folders.add([`file${at}`])));
     needed.change(all(...treesOf(trees), ...inputs(folders.add(['other']), 'b')));
-    expect([await needed.mark(), has(textOf('other'))]).toEqual([true, true]);
+    expect(await needed.mark()).toBe(true);
+    expect(has(textOf('other'))).toBe(true);
     expect(await needed.measure('a', 'jobs')).toMatchObject({ hasTooManyEntries: true });
   });
 

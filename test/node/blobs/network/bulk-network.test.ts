@@ -54,7 +54,8 @@ describe('short requests of the bulk network', () => {
     from.network.request(to.id, Buffer.from(text), STALL_MS).then((body) => Buffer.from(body).toString());
 
   test('are answered in any order, also after a reconnect', async () => {
-    const [a, b] = [await start(), await start()];
+    const a = await start();
+    const b = await start();
     knows(a, b);
     knows(b, a);
     const texts = Array.from({ length: 300 }, (_, at) => `${at}`);
@@ -65,7 +66,9 @@ describe('short requests of the bulk network', () => {
   });
 
   test('are answered over several connections after megabytes were sent at once', async () => {
-    const [a, b, c] = [await start(), await start(), await start()];
+    const a = await start();
+    const b = await start();
+    const c = await start();
     knows(a, b, c);
     for (const other of [b, c]) knows(other, a);
     const large = 'x'.repeat(200_000);
@@ -74,7 +77,8 @@ describe('short requests of the bulk network', () => {
   });
 
   test('use a new connection when the old one has become silent', async () => {
-    const [a, b] = [await start({ limits: { streamOpenTimeoutMs: 500 } }), await start()];
+    const a = await start({ limits: { streamOpenTimeoutMs: 500 } });
+    const b = await start();
     const sockets: Socket[] = [];
     const firewall = createServer((inner) => {
       const outer = connect(Number(b.network.addresses()[0]?.split('/').at(-1)), '127.0.0.1');
@@ -96,7 +100,8 @@ describe('short requests of the bulk network', () => {
   });
 
   test('are accepted from members only', async () => {
-    const [a, b] = [await start(), await start()];
+    const a = await start();
+    const b = await start();
     knows(a, b);
     await expect(request(a, b, 'x')).rejects.toMatchObject({ code: 'peerUnreachable' });
   });

@@ -26,11 +26,13 @@ test('a disconnected member counts as a holder during the grace period, and agai
   const { holders, time, update } = holdersOf();
   update([member('a'), member('b', { connected: false })]);
   time.now = 99;
-  expect([holders.all(), holders.nextChangeMs()]).toEqual([[SELF, 'a', 'b'], 1]);
+  expect(holders.all()).toEqual([SELF, 'a', 'b']);
+  expect(holders.nextChangeMs()).toBe(1);
   // Another update must not restart the grace period.
   update([member('a'), member('b', { connected: false })]);
   time.now = 100;
-  expect([holders.all(), holders.nextChangeMs()]).toEqual([[SELF, 'a'], Infinity]);
+  expect(holders.all()).toEqual([SELF, 'a']);
+  expect(holders.nextChangeMs()).toEqual(Infinity);
   expect(holders.reachable()).toEqual(['a']);
   update([member('a'), member('b')]);
   expect(holders.all()).toEqual([SELF, 'a', 'b']);
@@ -67,9 +69,11 @@ test('one member may have the only copy of a blob until it reports otherwise, an
   const { holders, update } = holdersOf();
   const [a, b] = ['a', 'b'] as [NodeId, NodeId];
   update([member('a'), member('b')]);
-  expect([holders.mayBeElsewhere([a]), holders.mayBeElsewhere([a, b])]).toEqual([true, false]);
+  expect(holders.mayBeElsewhere([a])).toBe(true);
+  expect(holders.mayBeElsewhere([a, b])).toBe(false);
   for (const id of [a, b]) holders.setReport(id, { leaving: false, leastCopies: 2 });
-  expect([holders.mayBeElsewhere([]), holders.mayBeElsewhere([a])]).toEqual([true, false]);
+  expect(holders.mayBeElsewhere([])).toBe(true);
+  expect(holders.mayBeElsewhere([a])).toBe(false);
   update([member('a', { store: 'another' }), member('b')]);
   expect(holders.mayBeElsewhere([a])).toBe(true);
 });
@@ -89,7 +93,8 @@ test('the fingerprint changes only with facts that affect the copies', () => {
 
 test('with two voters, a member that is down may have the only copy, because a voter may have begun to leave', () => {
   const { holders } = holdersOf();
-  const [voter, learner] = [member('a'), member('b', { connected: false })];
+  const voter = member('a');
+  const learner = member('b', { connected: false });
   holders.update({ members: [voter, learner], learners: [learner.id], selfLeaves: false });
   holders.setReport(learner.id, { leaving: false, leastCopies: 2 });
   expect(holders.mayBeElsewhere([voter.id])).toBe(true);

@@ -49,7 +49,8 @@ describe('an archive', () => {
     'of the program tar with the options %j becomes a tree',
     async (...options) => {
       const folder = await tempFolder();
-      const [long, large] = ['ä'.repeat(100), randomBytes(200_000).toString('hex')];
+      const long = 'ä'.repeat(100);
+      const large = randomBytes(200_000).toString('hex');
       await mkdir(join(folder, long, 'empty'), { recursive: true });
       const files = { [`${long}/large`]: [large, 0o644], run: ['true', 0o4755], key: ['', 0o600] } as const;
       for (const [name, [text, mode]] of Object.entries(files)) {

@@ -42,7 +42,8 @@ describe('the thread that writes many files', () => {
     await writer.create(files, 'cache', never);
     for (const { path, kind, bytes } of files) {
       const { mode, mtime } = lstatSync(path);
-      expect([mode & 0o777, mtime.getUTCFullYear()]).toEqual([kind === 'private' ? 0o600 : 0o755, 1999]);
+      expect(mode & 0o777).toEqual(kind === 'private' ? 0o600 : 0o755);
+      expect(mtime.getUTCFullYear()).toBe(1999);
       expect(readFileSync(path)).toEqual(bytes);
     }
   });
@@ -50,7 +51,8 @@ describe('the thread that writes many files', () => {
   it('reports a path that exists, and does not write through a link', async () => {
     await startThread();
     const files = newFiles();
-    const [{ path }, outside] = [files[9]!, join(temp.path, 'outside')];
+    const { path } = files[9]!;
+    const outside = join(temp.path, 'outside');
     symlinkSync(outside, path);
     await expect(writer.create(files, 'own', never)).rejects.toMatchObject({ code: 'EEXIST', path });
     expect(existsSync(outside)).toBe(false);
@@ -58,11 +60,13 @@ describe('the thread that writes many files', () => {
 
   it('gets nothing after an abort, and has created all earlier files once it has settled', async () => {
     await startThread();
-    const [earlier, later] = [newFiles(500), newFiles()];
+    const earlier = newFiles(500);
+    const later = newFiles();
     const creating = writer.create(earlier, 'own', never);
     await expect(writer.create(later, 'own', AbortSignal.abort())).rejects.toThrow('abort');
     await writer.settled();
-    expect([existsSync(earlier.at(-1)!.path), existsSync(later[0]!.path)]).toEqual([true, false]);
+    expect(existsSync(earlier.at(-1)!.path)).toBe(true);
+    expect(existsSync(later[0]!.path)).toBe(false);
     await creating;
   });
 });

@@ -98,7 +98,9 @@ describe('the outputs of a job', () => {
     await write(...Array.from({ length: 50 }, (_, at) => `work/deep/${at}/file${at}.txt`));
     const patterns = Array.from({ length: 50 }, (_, at) => `**/file${at}.txt`);
     const { listed, paths } = await foundByListing(...patterns, 'deep/*/none', 'deep/7');
-    expect([paths.length, listed.length, new Set(listed).size]).toEqual([51, 53, 53]);
+    expect(paths.length).toBe(51);
+    expect(listed.length).toBe(53);
+    expect(new Set(listed).size).toBe(53);
   });
 
   it('are not searched for in folders that are deeper than any pattern', async () => {

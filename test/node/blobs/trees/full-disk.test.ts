@@ -32,7 +32,8 @@ async function setUp() {
     },
     { filesFolder: join(folder, 'files'), filesBytes: 0, outputBytes: CAPACITY },
   );
-  const [work, outputs] = [join(folder, 'work'), join(folder, 'outputs')];
+  const work = join(folder, 'work');
+  const outputs = join(folder, 'outputs');
   for (const path of [work, outputs]) await mkdir(path);
   const keep = () => trees.keep({ work, outputs, patterns: [], keepUntil: 0, acknowledge: 'durable' });
   return { room, trees, store, outputs, keep };

@@ -87,7 +87,8 @@ describe('the files of inputs', () => {
 
   it('are written once and linked for each job', async () => {
     const files = await open();
-    const [one, other] = [await place(files, 'text'), await place(files, 'text')];
+    const one = await place(files, 'text');
+    const other = await place(files, 'text');
     expect(written).toEqual(['text']);
     expect(await readFile(other, 'utf8')).toBe('text');
     expect((await lstat(one)).ino).toBe((await lstat(other)).ino);
@@ -99,7 +100,8 @@ describe('the files of inputs', () => {
     ['large', LARGE],
   ])('are copied for jobs that could change those of others: %s ones', async (_what, text) => {
     const files = await open(1e6);
-    const [one, other] = [join(temp.path, 'one'), join(temp.path, 'other')];
+    const one = join(temp.path, 'one');
+    const other = join(temp.path, 'other');
     await placeAt(files, { digest: blob(text), kind: 'plain', path: one }, 'own');
     const { mode, mtimeMs } = await lstat(one);
     await chmod(one, 0o644);
@@ -107,7 +109,8 @@ describe('the files of inputs', () => {
     await placeAt(files, { digest: blob(text), kind: 'plain', path: other }, 'own');
     const linked = await place(files, text);
     expect(await readFile(other, 'utf8')).toBe(text);
-    expect([mode & 0o777, mtimeMs]).toEqual([0o444, (await lstat(linked)).mtimeMs]);
+    expect(mode & 0o777).toBe(0o444);
+    expect(mtimeMs).toEqual((await lstat(linked)).mtimeMs);
     expect(written).toEqual([text]);
     await expect(placeAt(files, { digest: blob(text), kind: 'plain', path: one }, 'own')).rejects.toMatchObject({
       code: 'EEXIST',
@@ -134,7 +137,8 @@ describe('the files of inputs', () => {
     expect(await kept()).toHaveLength(3);
     room.free = 28;
     await expect(place(files, 'four')).rejects.toMatchObject({ code: 'diskFull', causedBy: 'machine' });
-    expect([await kept(), written]).toEqual([[], ['one', 'two', 'three']]);
+    expect(await kept()).toEqual([]);
+    expect(written).toEqual(['one', 'two', 'three']);
   });
 
   it('remove no cached ones for a file that would not fit without them either', async () => {
@@ -162,12 +166,14 @@ describe('the files of inputs', () => {
       code: 'diskFull',
       message: expect.stringContaining('no room for 11 bytes'),
     });
-    expect([await kept(), written]).toEqual([expect.objectContaining({ length: 2 }), ['12345', '67890']]);
+    expect(await kept()).toEqual(expect.objectContaining({ length: 2 }));
+    expect(written).toEqual(['12345', '67890']);
   });
 
   it('are stored separately for each executable bit', async () => {
     const files = await open();
-    const [plain, runs] = [await place(files, 'text'), await place(files, 'text', 'executable')];
+    const plain = await place(files, 'text');
+    const runs = await place(files, 'text', 'executable');
     expect((await lstat(runs)).mode & 0o777).toBe(0o555);
     expect((await lstat(plain)).mode & 0o777).toBe(0o444);
     expect(files.bytes).toBe(8);
@@ -267,7 +273,9 @@ describe('the files of inputs', () => {
       await files.placeSmall(batch, sharing, never);
       for (const [at, { path }] of batch.entries()) {
         const stats = await lstat(path);
-        expect([stats.nlink, stats.mode & 0o777, stats.mtime.getUTCFullYear()]).toEqual([1, mode, year]);
+        expect(stats.nlink).toBe(1);
+        expect(stats.mode & 0o777).toEqual(mode);
+        expect(stats.mtime.getUTCFullYear()).toEqual(year);
         expect(await readFile(path, 'utf8')).toBe(texts[at]);
         if (sharing !== 'own') await writeFile(path, 'job');
       }
@@ -280,7 +288,8 @@ describe('the files of inputs', () => {
     const readMany: InputBlobs['readMany'] = (digests) => source.readMany(digests).finally(() => stop.abort());
     const files = await open(1000, undefined, { readMany });
     const file = { digest: blob('text'), kind: 'plain', path: join(temp.path, 'stopped') } as const;
-    const [stopped, waiting] = [placeAt(files, file, 'shared', stop.signal), place(files, 'text')];
+    const stopped = placeAt(files, file, 'shared', stop.signal);
+    const waiting = place(files, 'text');
     await expect(stopped).rejects.toThrow('abort');
     expect(await readFile(await waiting, 'utf8')).toBe('text');
     expect(await readdir(temp.path)).not.toContain('stopped');

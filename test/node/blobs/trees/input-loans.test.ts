@@ -141,7 +141,8 @@ it('each job gets exactly its tree, whatever came before', async () => {
 
         machine.readsLeft = end === 'failsEarly' ? reads : Infinity;
         const loan = await machine.lendParts(parts, sharing).catch((error: unknown) => {
-          expect([end, error]).toMatchObject(['failsEarly', { code: 'notFound' }]);
+          expect(end).toBe('failsEarly');
+          expect(error).toMatchObject({ code: 'notFound' });
           return null;
         });
         if (loan === null) continue;
@@ -172,7 +173,8 @@ describe('the work for a job follows what has changed', () => {
     machine.reads = 0;
     const after = await machine.run({ ...many, src: folder({ main: file('2'), same: file('same') }) }, 'src/same');
     // Without the cache of folders that a node has, each of the two is read three times.
-    expect([after, machine.reads]).toEqual([before, 2 * 3 + 1]);
+    expect(after).toEqual(before);
+    expect(machine.reads).toEqual(2 * 3 + 1);
   });
 
   it('a folder that one job lacks is there for the next, also at another path', async () => {
@@ -185,7 +187,8 @@ describe('the work for a job follows what has changed', () => {
 
   it('two versions of a toolchain at one path do not replace each other', async () => {
     const machine = await Machine.start();
-    const [one, two] = [{ tools: packageOf('one') }, { tools: packageOf('two') }];
+    const one = { tools: packageOf('one') };
+    const two = { tools: packageOf('two') };
     const first = [await machine.run(one, 'tools/f0'), await machine.run(two, 'tools/f0')];
     expect([await machine.run(one, 'tools/f0'), await machine.run(two, 'tools/f0')]).toEqual(first);
   });
@@ -193,7 +196,9 @@ describe('the work for a job follows what has changed', () => {
   it('small inputs are not kept', async () => {
     const machine = await Machine.start();
     const { path, isLent } = await machine.lendParts([{ root: machine.store({ a: file('a') }), at: '' }]);
-    expect([isLent, readModel(path), machine.keptFolders]).toEqual([false, { a: file('a') }, []]);
+    expect(isLent).toBe(false);
+    expect(readModel(path)).toEqual({ a: file('a') });
+    expect(machine.keptFolders).toEqual([]);
   });
 });
 

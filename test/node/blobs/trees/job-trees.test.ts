@@ -228,7 +228,9 @@ describe('costs', () => {
       Object.assign(blobs, { prefetchFolders: async ({ length }: readonly Digest[]) => void levels.push(length) }),
       { filesFolder: path('cached'), filesBytes: 1e9, outputBytes: 1e9 },
     );
-    const [levels, batches, { readMany }] = [[] as number[], [] as number[], blobs];
+    const levels = [] as number[];
+    const batches = [] as number[];
+    const { readMany } = blobs;
     blobs.readMany = (digests) => {
       batches.push(digests.length);
       return readMany(digests);

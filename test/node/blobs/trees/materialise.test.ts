@@ -8,7 +8,8 @@ const endless = () => new Promise<void>(() => {});
 describe('a window of tasks', () => {
   it('limits each kind, and finishes after the last task', async () => {
     using tasks = new TaskWindow({ small: 1, large: 1 }, never);
-    const [events, first] = [[] as string[], Promise.withResolvers<void>()];
+    const events = [] as string[];
+    const first = Promise.withResolvers<void>();
     await tasks.start('small', () => first.promise);
     await tasks.start('large', async () => void events.push('large'));
     const second = tasks.start('small', () => nextTurn().then(() => void events.push('small')));

@@ -32,7 +32,8 @@ test.each([SMALL_BYTES, SMALL_BYTES + 1])(
   'a hard link to a file of %i bytes that the owner of the folder may not read is refused',
   async (size) => {
     const folder = await tempFolder();
-    const [original, linked] = [join(folder, 'original'), join(folder, 'linked')];
+    const original = join(folder, 'original');
+    const linked = join(folder, 'linked');
     await writeFile(original, Buffer.alloc(size), { mode: 0o600 });
     const { uid } = await lstat(original);
     expect((await treeOf(scanned(original, size), { owner: uid + 1 })).bytes).toBe(size);

@@ -196,7 +196,8 @@ describe('several trees in one folder', () => {
       throw new Error('no room');
     };
     await expect(materialise(parts, made, { ...source, expectRoom }, never)).rejects.toThrow('no room');
-    expect([sizes, await pathsIn(made)]).toEqual([[11, 3, 3, 5], []]);
+    expect(sizes).toEqual([11, 3, 3, 5]);
+    expect(await pathsIn(made)).toEqual([]);
   });
 
   it.each<[string, Readonly<Record<string, string>>[]]>([

@@ -13,7 +13,8 @@ async function setUp() {
   // As a data folder that is reached through a link.
   await mkdir(join(temp.path, 'real/work/sub/deep'), { recursive: true });
   await symlink('real', join(temp.path, 'data'));
-  const [work, outputs] = [join(temp.path, 'data/work'), join(temp.path, 'data/outputs')];
+  const work = join(temp.path, 'data/work');
+  const outputs = join(temp.path, 'data/outputs');
   await mkdir(outputs);
   for (const name of ['sub/a', 'sub/deep/b', 'z']) await writeFile(join(work, name), 'mine');
   const secret = join(temp.path, 'secret');
@@ -33,7 +34,8 @@ async function setUp() {
 test('the outputs of another user are found as others are', async () => {
   const { find, expectAt } = await setUp();
   const { entries, bytes } = await treeOf(find('sub', 'z'), { expectAt });
-  expect([entries.map(({ path }) => path), bytes]).toEqual([['sub', 'sub/a', 'sub/deep', 'sub/deep/b', 'z'], 12]);
+  expect(entries.map(({ path }) => path)).toEqual(['sub', 'sub/a', 'sub/deep', 'sub/deep/b', 'z']);
+  expect(bytes).toBe(12);
 });
 
 test('a file is not read after a folder above it was replaced by a link', async () => {

@@ -42,7 +42,8 @@ const VOLUME = defineCommand({
 type CopyFiles = Action<typeof COPY_FILES>;
 
 async function run(copyFiles: CopyFiles, args: readonly string[]) {
-  const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+  const stdout = new PassThrough();
+  const stderr = new PassThrough();
   const ignore = () => () => undefined;
   const streams = { stdin: new PassThrough(), stdout: new Output(stdout), stderr: new Output(stderr) };
   const program = new Command();

@@ -44,7 +44,8 @@ describe('a job on the command line', () => {
   it.each(['build', BUILD.id.slice(4), '019b2', BUILD.id.slice(0, -1)])('may be named as %s', async (text) => {
     answerLists();
     const { stdout, code } = await cli.quorate(['status', '--json', text]);
-    expect([code, JSON.parse(stdout)]).toEqual([0, BUILD]);
+    expect(code).toBe(0);
+    expect(JSON.parse(stdout)).toEqual(BUILD);
   });
 
   it.each(['test', '019b1111', '019b'])('is never guessed: %s matches several, which are listed', async (text) => {
@@ -90,7 +91,8 @@ describe('a group on the command line', () => {
     answerLists();
     const { code, stderr } = await cli.quorate(['group', 'status', '--json', 'nothing']);
     const detail = 'no group has the ID or name nothing';
-    expect([code, JSON.parse(stderr)]).toMatchObject([4, { status: 404, code: 'unknownGroup', detail }]);
+    expect(code).toBe(4);
+    expect(JSON.parse(stderr)).toMatchObject({ status: 404, code: 'unknownGroup', detail });
   });
 
   it.each(['twice', '019b3333'])('is never guessed: %s matches several', async (text) => {
@@ -102,7 +104,9 @@ describe('a group on the command line', () => {
 });
 
 describe('a machine on the command line', () => {
-  const [WORKER, LIVE, DEAD] = ['w-12345678901234567890', '12D3KooW'.padEnd(52, 'a'), '12D3KooW'.padEnd(52, 'b')];
+  const WORKER = 'w-12345678901234567890';
+  const LIVE = '12D3KooW'.padEnd(52, 'a');
+  const DEAD = '12D3KooW'.padEnd(52, 'b');
   const HOSTED = 'gitlab-0123456789abcdef-s_1-kubernetes';
   const items = [
     { id: WORKER, labels: {}, worker: { name: 'twin', machine: 'spot-x7' } },

@@ -14,7 +14,8 @@ function submit(...flags: readonly string[]) {
 
 it.each(['FOO', 'constructor'])('--env %s says that the variable is not set', async (name) => {
   const { code, stderr } = await submit('--env', name);
-  expect([code, stderr]).toEqual([2, expect.stringContaining(`--env ${name}: this variable is not set`)]);
+  expect(code).toBe(2);
+  expect(stderr).toEqual(expect.stringContaining(`--env ${name}: this variable is not set`));
 });
 
 it('sends values that the node refuses, instead of dropping or cutting them', async () => {
@@ -40,5 +41,6 @@ it.each([['512MiB'], ['512B'], ['0'], ['536870912'], ['512', '--json']])(
 
 it('refuses a filter that requires two values of one label', async () => {
   const { code, stderr } = await quorate('jobs', '--label', 'a=1', '--label', 'a=2');
-  expect([code, stderr]).toEqual([2, expect.stringContaining('two values of a')]);
+  expect(code).toBe(2);
+  expect(stderr).toEqual(expect.stringContaining('two values of a'));
 });

@@ -27,9 +27,11 @@ describe('an output', () => {
 
   it('knows the size of a terminal, and of nothing else', () => {
     const terminal = new Output(new FakeTerminal({ columns: 70, rows: 7 }));
-    expect([terminal.columns, terminal.rows]).toEqual([70, 7]);
+    expect(terminal.columns).toBe(70);
+    expect(terminal.rows).toBe(7);
     const pipe = new Output(Object.assign(new PassThrough(), { columns: 70, rows: 7 }));
-    expect([pipe.columns, pipe.rows]).toEqual([null, null]);
+    expect(pipe.columns).toBeNull();
+    expect(pipe.rows).toBeNull();
   });
 });
 

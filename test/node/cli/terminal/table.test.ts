@@ -98,7 +98,8 @@ describe('a table', () => {
   });
 
   it('puts a reason below its row if little room is left beside it', () => {
-    const [name, reason] = ['n'.repeat(85), 'the rule at .gitlab-ci.yml:5 matches'];
+    const name = 'n'.repeat(85);
+    const reason = 'the rule at .gitlab-ci.yml:5 matches';
     expect(table(['JOB', 'REASON'], [[name, reason]], 100)).toBe(`JOB\n  REASON\n${name}\n  ${reason}`);
   });
 

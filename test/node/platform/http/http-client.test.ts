@@ -170,7 +170,8 @@ describe('a request', () => {
       }
     }
     const answer = await clientWith().send(url, { method: 'PUT', body: endless(), signal });
-    expect([answer.status, String(await answer.bytes(2))]).toEqual([413, 'no']);
+    expect(answer.status).toBe(413);
+    expect(String(await answer.bytes(2))).toBe('no');
     const stalled = clientWith({ stallMs: 50 }).send(new URL('/deaf', url), { method: 'PUT', body: endless(), signal });
     await expect(stalled).rejects.toThrow('in time');
     await expect.poll(() => closed).toBe(2);
@@ -229,7 +230,8 @@ describe('a host that another one has named', () => {
         const client = clientWith({ trusts: ({ origin: one }) => one === site.url.origin, env });
         await expect(client.follow(site.url, { signal })).rejects.toMatchObject({ code: 'forbidden' });
       }
-      expect([inside.sockets, proxy.seen()]).toEqual([[], []]);
+      expect(inside.sockets).toEqual([]);
+      expect(proxy.seen()).toEqual([]);
     },
   );
 

@@ -52,7 +52,8 @@ describe('the cache of compiled code', () => {
   });
 
   it('is named without the links above it, which their owners could change', () => {
-    const [home, links] = [createHome(), createHome()];
+    const home = createHome();
+    const links = createHome();
     mkdirSync(join(home, '.cache'), 0o700);
     symlinkSync(home, join(links, 'home'));
     expect(ofReadOnlyProgram({ HOME: join(links, 'home') })).toBe(join(home, '.cache/quorate-code'));

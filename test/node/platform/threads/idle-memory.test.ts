@@ -89,7 +89,8 @@ describe('an idle thread', () => {
   it('starts no collection of so many objects that its pause could cause an election', () => {
     const { state, idle } = thread(300 * MIB);
     state.objectBytes = 300 * MIB;
-    expect([idle(), idle()]).toEqual([['free', 'free', 'trim'], []]);
+    expect(idle()).toEqual(['free', 'free', 'trim']);
+    expect(idle()).toEqual([]);
   });
 
   it('takes no further step while new work runs', () => {

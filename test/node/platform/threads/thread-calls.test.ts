@@ -10,7 +10,8 @@ import { Rejection } from '../../../../src/base/errors.ts';
 function connect<Methods extends object>(methods: Methods) {
   const { port1, port2 } = new MessageChannel();
   onTestFinished(() => port1.close());
-  const [near, far] = [new ThreadConnection<Methods>(port1), new ThreadConnection<Methods>(port2)];
+  const near = new ThreadConnection<Methods>(port1);
+  const far = new ThreadConnection<Methods>(port2);
   near.serve(methods);
   far.serve(methods);
   return { near, far };
@@ -64,7 +65,8 @@ describe('a call between threads', () => {
     const open = vi.fn(async () => methods).mockRejectedValueOnce(new Rejection('conflict', 'locked'));
     far.serveLazily(open);
     await expect(near.remote.ping()).rejects.toMatchObject({ name: 'Rejection', code: 'conflict' });
-    expect([await near.remote.ping(), await near.remote.ping()]).toEqual(['pong', 'pong']);
+    expect(await near.remote.ping()).toBe('pong');
+    expect(await near.remote.ping()).toBe('pong');
     expect(open).toHaveBeenCalledTimes(2);
   });
 

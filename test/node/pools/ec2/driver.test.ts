@@ -6,7 +6,8 @@ import { type Ec2Options, ec2Options } from '../../../../src/pools/driver-settin
 import type { PoolSettings } from '../../../../src/pools/pool.ts';
 import { type Ec2Answer, ec2Error, FaultyEc2 } from '../../../support/pools/faulty-ec2.ts';
 
-const [A, B] = ['subnet-0000000a', 'subnet-0000000b'] as const;
+const A = 'subnet-0000000a';
+const B = 'subnet-0000000b';
 const OPTIONS = {
   region: 'eu-west-1',
   image: 'ami-0123abcd',
@@ -136,7 +137,8 @@ describe('the EC2 driver', () => {
   it('starts instances at the rate that EC2 admits', async () => {
     const { driver, asked, clock } = await setUp();
     for (let count = 0; count < 15; count += 1) await driver.start(machine(`m${count}`), signal);
-    expect([asked().length, clock.now]).toEqual([15, 5500]);
+    expect(asked().length).toBe(15);
+    expect(clock.now).toBe(5500);
   });
 
   it('reports lasting throttling as a shortage, which is not that of the type', async () => {
@@ -183,7 +185,8 @@ describe('the EC2 driver', () => {
   it('checks each type and subnet without starting anything', async () => {
     const { ec2, driver, asked, instances } = await setUp();
     await driver.check(machine('m1'), signal);
-    expect([asked(), instances]).toEqual([['m7i.large a', 'm7i.large b', 'm6i.large a'], []]);
+    expect(asked()).toEqual(['m7i.large a', 'm7i.large b', 'm6i.large a']);
+    expect(instances).toEqual([]);
     ec2.faults.RunInstances.push(ec2Error(403, 'UnauthorizedOperation'));
     await expect(driver.check(machine('m1'), signal)).rejects.toThrow(`m7i.large in ${A}: UnauthorizedOperation`);
   });

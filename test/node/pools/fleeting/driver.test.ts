@@ -126,7 +126,8 @@ it('repeats an increase only a minute after an error, and never if it had no ans
   }
   answer({ Increase: [{ count: 1 }] });
   const repeat = () => Promise.allSettled(['error', 'crash', 'foreign'].map((one) => driver.start(again(one), NEVER)));
-  const [waits, givenUp] = [{ reason: { kind: 'unreachable' } }, { reason: { kind: 'shortage' } }];
+  const waits = { reason: { kind: 'unreachable' } };
+  const givenUp = { reason: { kind: 'shortage' } };
   expect(await repeat()).toMatchObject([waits, waits, waits]);
   clock.now = 60_000;
   expect(await repeat()).toMatchObject([{ value: {} }, givenUp, givenUp]);

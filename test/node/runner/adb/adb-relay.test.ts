@@ -134,14 +134,16 @@ it('follows transport ids through a restart of the server', async () => {
 });
 
 it('lists, tracks and awaits the devices of several servers', async () => {
-  const [first, second] = [await serverWith('a', 'b'), await serverWith('c')];
+  const first = await serverWith('a', 'b');
+  const second = await serverWith('c');
   const relay = relayTo({ a: first, b: second });
   const tracker = await relay.open('host:track-devices');
   expect(await tracker.readMessage()).toBe('a\tdevice\n');
   const waiting = await relay.open('host-serial:b:wait-for-any-device');
   second.unplug('c');
   second.plug('b');
-  expect([await tracker.readMessage(), await waiting.read(4)]).toEqual(['a\tdevice\nb\tdevice\n', 'OKAY']);
+  expect(await tracker.readMessage()).toBe('a\tdevice\nb\tdevice\n');
+  expect(await waiting.read(4)).toBe('OKAY');
   expect(await relay.ask('host:transport-any')).toContain('more than one device');
 });
 
@@ -163,7 +165,8 @@ it('forwards a port to the selected device, and replaces it only if that is allo
 it('lets a job see, replace and remove only its own forwards', async () => {
   const adb = await serverWith('mine', 'other');
   adb.deviceSockets.set('tcp:1', (socket, serial) => socket.end(serial));
-  const [mine, other] = [relayTo({ mine: adb }, 'process'), relayTo({ other: adb }, 'process')];
+  const mine = relayTo({ mine: adb }, 'process');
+  const other = relayTo({ other: adb }, 'process');
   const port = await other.forward('other', 'tcp:1');
   const own = await mine.forward('mine', 'tcp:1');
   expect(await mine.ask('host:list-forward')).toBe(okay(`mine tcp:${own} tcp:1\n`));

@@ -49,11 +49,15 @@ function machine(free: number, limitMiB: number | null = null) {
 
 test('ends the job that exceeds its request by the most, and blames neither its neighbours nor the machine', async () => {
   const { add, disk, watch } = machine(1);
-  const [large, worst, small] = [add(800, 750), add(400, 100), add(200)];
+  const large = add(800, 750);
+  const worst = add(400, 100);
+  const small = add(200);
   await watch.look();
   await watch.look();
   expect(worst.kills).toEqual([{ outcome: 'failed', reason: expect.stringContaining('used 400 MiB') }]);
-  expect([large.kills, small.kills, watch.fault()]).toEqual([[], [], null]);
+  expect(large.kills).toEqual([]);
+  expect(small.kills).toEqual([]);
+  expect(watch.fault()).toBeNull();
   disk.free = 401;
   expect(await watch.explain(worst)).toEqual(worst.kills[0]);
   expect(await watch.explain(small)).toEqual({ outcome: 'lost', reason: expect.stringContaining('nearly full') });
@@ -74,7 +78,8 @@ test('ends no job while there is space, or when that would free little', async (
     const { add, watch } = machine(free);
     const job = add(900, requested);
     await watch.look();
-    expect([job.kills, watch.fault()]).toEqual([[], null]);
+    expect(job.kills).toEqual([]);
+    expect(watch.fault()).toBeNull();
   }
 });
 
@@ -82,7 +87,8 @@ test('a machine that something else has filled takes no jobs until it has room f
   const { add, disk, watch } = machine(90);
   const job = add(200);
   await watch.look();
-  expect([job.kills, watch.fault()]).toEqual([[], expect.stringContaining('90 MiB are free, and it needs 500 MiB')]);
+  expect(job.kills).toEqual([]);
+  expect(watch.fault()).toEqual(expect.stringContaining('90 MiB are free, and it needs 500 MiB'));
   expect(await watch.explain(job)).toEqual(OF_MACHINE);
   disk.free = 10;
   await watch.look();
@@ -125,14 +131,17 @@ test('ends a job before a limit that the file system does not show, and measures
   sizes['/tmp'] = 7_000;
   await watch.look();
   const job = add(1_000);
-  [sizes['/data'], disk.free, disk.measurements] = [1_000, 49_000, 0];
+  sizes['/data'] = 1_000;
+  disk.free = 49_000;
+  disk.measurements = 0;
   await watch.look();
   expect(disk.measurements).toBe(0);
   // Another Pod writes.
   disk.free = 40_000;
   await watch.look();
   expect(job.kills).toEqual([]);
-  [sizes['/tmp'], disk.free] = [7_950, 39_050];
+  sizes['/tmp'] = 7_950;
+  disk.free = 39_050;
   await watch.look();
   expect(job.kills).toMatchObject([{ outcome: 'failed' }]);
   expect(watch.explain(add(0))).toBeNull();
@@ -171,5 +180,6 @@ test('does not blame the machine for a job with more files than can be counted i
   const looking = watch.look();
   vi.advanceTimersByTime(2_000);
   await looking;
-  expect([job.kills, watch.fault()]).toEqual([[{ outcome: 'lost', reason: expect.any(String) }], null]);
+  expect(job.kills).toEqual([{ outcome: 'lost', reason: expect.any(String) }]);
+  expect(watch.fault()).toBeNull();
 });

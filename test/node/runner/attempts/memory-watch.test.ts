@@ -50,7 +50,8 @@ test('ends only the job that is most above its request when the container is nea
 
 test('does not wait for a killed job while another keeps allocating', () => {
   const { run } = pod();
-  expect([run(2_050, 0).kills, run(100, 0).kills]).toMatchObject([[OUT_OF_MEMORY], [{ outcome: 'lost' }]]);
+  expect(run(2_050, 0).kills).toMatchObject([OUT_OF_MEMORY]);
+  expect(run(100, 0).kills).toMatchObject([{ outcome: 'lost' }]);
 });
 
 test('lets jobs use all that they have requested', () => {
@@ -63,7 +64,8 @@ test('ends a job above its own limit once memory is short, also where the contai
   const { run } = pod('hidden');
   const above = run(600, 500, { own: 500 });
   expect(above.kills).toEqual([]);
-  expect([run(3_000, 0).kills, above.kills]).toEqual([[], [OUT_OF_MEMORY]]);
+  expect(run(3_000, 0).kills).toEqual([]);
+  expect(above.kills).toEqual([OUT_OF_MEMORY]);
 });
 
 test('blames the machine if something else has its memory', () => {

@@ -92,7 +92,9 @@ test('a successor that has waited for too long is left to the node, which may kn
   await settle(node);
   release();
   await until(() => eventsOf(node, next).length > 0);
-  expect([eventsOf(node, first).at(-1), eventsOf(node, next), ran()]).toEqual(['ended', ['withdrawn'], []]);
+  expect(eventsOf(node, first).at(-1)).toBe('ended');
+  expect(eventsOf(node, next)).toEqual(['withdrawn']);
+  expect(ran()).toEqual([]);
   await node.ended(add('next', undefined, next));
   expect(ran()).toEqual(['next']);
 });
@@ -111,5 +113,6 @@ test('a new node process finds no successors waiting, and a runner that stops en
   await settle(node);
   await node.supervisor.close('killJobs');
   expect(await node.ended(next)).toMatchObject({ startedAt: null, end: { causedBy: 'stoppedRunner' } });
-  expect([dropped.ran(), stopped.ran()]).toEqual([[], []]);
+  expect(dropped.ran()).toEqual([]);
+  expect(stopped.ran()).toEqual([]);
 });

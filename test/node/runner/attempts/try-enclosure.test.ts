@@ -40,6 +40,7 @@ it('trials that run at the same time are different attempts', async () => {
   const tryCommand = await openTrials(tempDataDir());
   const printKey = ['sh', '-c', 'echo $QUORATE_JOB_ID $QUORATE_ATTEMPT'];
   const [one, other] = await Promise.all([tryCommand('one', printKey), tryCommand('other', printKey)]);
-  expect([one.kind, other.kind]).toEqual(['succeeded', 'succeeded']);
+  expect(one.kind).toBe('succeeded');
+  expect(other.kind).toBe('succeeded');
   expect(one).not.toEqual(other);
 });

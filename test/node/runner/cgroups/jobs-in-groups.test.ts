@@ -132,7 +132,8 @@ test('groups are removed whose runner process and data folder are gone', needs('
   const own = findGroups('self').byController.get('pids');
   const namespace = /\d+/.exec(readlinkSync('/proc/self/ns/pid'))?.[0];
   const groupOf = (pid: number) => `${own}/quorate-${namespace}-${pid}-0abc-1`;
-  const [dead, living] = [groupOf(spawnSync('true').pid), groupOf(process.pid)];
+  const dead = groupOf(spawnSync('true').pid);
+  const living = groupOf(process.pid);
   onTestFinished(() => rmdirSync(living));
   for (const group of [dead, living]) mkdirSync(group);
   await connectNode(tempDataDir());

@@ -47,7 +47,9 @@ describe('the limits of a process', () => {
         [`${GROUPS}/${group}/memory.${events}`]: 'oom_kill_disable 1\noom_kill 3',
       });
       const shared = findSharedMemory(temp.path);
-      expect([shared?.limitBytes, shared?.usedBytes(), shared?.kills()]).toEqual([1000, 120, 3]);
+      expect(shared?.limitBytes).toBe(1000);
+      expect(shared?.usedBytes()).toBe(120);
+      expect(shared?.kills()).toBe(3);
     },
   );
 

@@ -10,7 +10,9 @@ import { silent as logger } from '../support.ts';
 import { UnifiedModel } from './unified-model.ts';
 
 const SERVICE = '/q.service';
-const [NODE, CHILD, NEXT_NODE] = [1_000_001, 1_000_002, 1_000_003];
+const NODE = 1_000_001;
+const CHILD = 1_000_002;
+const NEXT_NODE = 1_000_003;
 const LIMITED = { ...USUAL_LIMITS, memoryBytes: 1024 };
 
 describe('a service whose unit has created the subgroup', () => {
@@ -39,7 +41,8 @@ describe('a service whose unit has created the subgroup', () => {
 
   test('sets the limits again after a restart, and reports the gap', () => {
     const { files, groups, start } = setUp();
-    const [surviving, ending] = [start(LIMITED), start(LIMITED)];
+    const surviving = start(LIMITED);
+    const ending = start(LIMITED);
     files.restartService(SERVICE, NEXT_NODE);
     expect(ending.close().unenforced).toEqual(['memory']);
     groups.nodeConnected();

@@ -118,7 +118,9 @@ test('limits and counters have the formats of version 2', () => {
 test('a delegated group has the controllers, and the other processes of its job are beside it', () => {
   const files = new UnifiedModel({ '/q.service': [], '/q.service/node': [NODE, SELF] });
   const group = new ControlGroup(files, placeIn(files), { name: '1', processes: null, memory: 'atOnce' });
-  const [outer, main, inner] = ['/q.service/job-1', '/q.service/job-1/main', '/q.service/job-1/of-db'];
+  const outer = '/q.service/job-1';
+  const main = '/q.service/job-1/main';
+  const inner = '/q.service/job-1/of-db';
   expect(group.delegate('db')).toEqual({ enter: [`${inner}/cgroup.procs`], leave: `${main}/cgroup.procs` });
   expect(files.read(`${inner}/cgroup.controllers`)).toContain('memory');
   expect([group.unifiedFolder, ...group.procsFiles]).toEqual([main, `${main}/cgroup.procs`]);
@@ -152,16 +154,19 @@ test('limits without a controller are reported by the trial, and by each attempt
   const files = new UnifiedModel({ '/q.service': [], '/q.service/node': [NODE, SELF] });
   const whole = placeIn(files);
   const place = { ...whole, controllers: new Map([...whole.controllers].filter(([name]) => name !== 'memory')) };
-  expect([tryLimits(files, whole), tryLimits(files, place)]).toEqual([null, expect.stringMatching(/: memory \(no/)]);
+  expect(tryLimits(files, whole)).toBeNull();
+  expect(tryLimits(files, place)).toEqual(expect.stringMatching(/: memory \(no/));
   const launcher = { leftBehind: () => 'nothing' as const };
   function reasonWith(factory: JobProcessesFactory, limits: Partial<AttemptLimits>): string | null {
     const processes = factory.create({ limits: { ...USUAL_LIMITS, ...limits } }, { root: '/attempt' });
     processes.start(() => undefined);
     return judgeExit({ exitCode: 0, signal: null, usage: null }, null, processes.close()).reason;
   }
-  const [groups, none] = [new JobGroups({ logger: silent, launcher, files }, place), searchProcesses({ launcher })];
+  const groups = new JobGroups({ logger: silent, launcher, files }, place);
+  const none = searchProcesses({ launcher });
   const limits = { memoryBytes: 2 ** 25, processes: 10 };
-  expect([reasonWith(groups, { processes: 10 }), reasonWith(none, {})]).toEqual([null, null]);
+  expect(reasonWith(groups, { processes: 10 })).toBeNull();
+  expect(reasonWith(none, {})).toBeNull();
   expect(reasonWith(groups, limits)).toBe('its machine could not enforce its limits: memory');
   expect(reasonWith(none, limits)).toBe('its machine could not enforce its limits: memory, processes');
   const stopped = { outcome: 'lost', reason: 'stopped' } as const;

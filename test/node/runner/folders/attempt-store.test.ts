@@ -69,7 +69,8 @@ function observe<Part extends object>(part: Part, afterCall: () => void): Part {
 test.each(['storeOutcome', 'storeInSlot'] as const)(
   'after %s, a crash during the reuse of the folder neither repeats the attempt nor passes on its outcome',
   async (method) => {
-    const [root, crashes] = [await tempFolder(), await tempFolder()];
+    const root = await tempFolder();
+    const crashes = await tempFolder();
     let hasRun = false;
     const store = openStore(root, () => {
       if (hasRun) cpSync(root, join(crashes, randomUUID()), { recursive: true });
@@ -93,7 +94,8 @@ test.each(['storeOutcome', 'storeInSlot'] as const)(
 test('in folders of 0.3, a padded outcome counts, and that of an earlier attempt does not', async () => {
   const root = await tempFolder();
   const earlier = openStore(root);
-  const [ended, interrupted] = [earlier.locate(FIRST).layout, earlier.locate(SECOND).layout];
+  const ended = earlier.locate(FIRST).layout;
+  const interrupted = earlier.locate(SECOND).layout;
   const padded = JSON.stringify({ version: 1, ...SUCCESS }).padEnd(1024);
   for (const layout of [ended, interrupted]) mkdirSync(layout.root);
   writeFileSync(ended.outcome, padded);

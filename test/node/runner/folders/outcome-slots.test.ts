@@ -21,8 +21,11 @@ const ending = (reason: string | null): Ending => ({
 test('slots keep outcomes until they are freed, and are used again', () => {
   const path = join(tempDataDir(), 'outcomes');
   const slots = new OutcomeSlots(path);
-  const [a, b, c] = [newKey(), newKey(), newKey()];
-  expect([slots.write(a, ending('x'.repeat(500))), slots.write(b, ending('ä'))]).toEqual([0, 1]);
+  const a = newKey();
+  const b = newKey();
+  const c = newKey();
+  expect(slots.write(a, ending('x'.repeat(500)))).toBe(0);
+  expect(slots.write(b, ending('ä'))).toBe(1);
   expect(slots.write(c, ending('ä'.repeat(500)))).toBeNull();
   slots.free(0);
   expect(new OutcomeSlots(path).recovered).toEqual([{ slot: 1, key: b, ending: ending('ä') }]);
@@ -30,7 +33,8 @@ test('slots keep outcomes until they are freed, and are used again', () => {
   appendFileSync(path, `${JSON.stringify({ key: { job: '..', attempt: 1 }, ending: ending(null) }).padEnd(1024)}{"key`);
   const next = new OutcomeSlots(path);
   expect(next.recovered.map(({ key }) => key)).toEqual([b, c]);
-  expect([next.write(a, ending(null)), next.write(a, ending(null))]).toEqual([2, 3]);
+  expect(next.write(a, ending(null))).toBe(2);
+  expect(next.write(a, ending(null))).toBe(3);
 });
 
 /** What the runner process tries at its start may leave processes for a moment. No folder is given up until they ended. */
@@ -55,7 +59,8 @@ describe('an attempt from whose folder the node needs nothing', () => {
   ])('keeps it if it leaves %s', async (_, script, left) => {
     const node = await settle(shared());
     const { root, outcome } = node.layout(await node.run(sh(script), NOTHING));
-    expect([existsSync(join(root, left)), existsSync(outcome)]).toEqual([true, true]);
+    expect(existsSync(join(root, left))).toBe(true);
+    expect(existsSync(outcome)).toBe(true);
   });
 
   test('ends the readers of its log, and leaves no files to the next one', async () => {
@@ -64,14 +69,16 @@ describe('an attempt from whose folder the node needs nothing', () => {
     await until(() => node.events.some((event) => 'job' in event && event.job === key.job));
     const query = { stream: 'both', follow: true, tail: null } as const;
     const read = () => Array.fromAsync(createLogReader(node.dataDir).read(key, query, new AbortController().signal));
-    expect([await read(), await read()]).toEqual([[], []]);
+    expect(await read()).toEqual([]);
+    expect(await read()).toEqual([]);
     expect(await node.ended(key)).toMatchObject({ end: { outcome: 'succeeded', silent: true } });
     expect(node.output(await node.run(sh('ls -A'))).trim()).toBe('');
   });
 
   test('has its outcome reported by the next runner process until it is confirmed, and does not run again', async () => {
     const node = await settle(await connectNode(tempDataDir()));
-    const [confirmed, open] = [await node.run(sh('exit 2'), NOTHING), await node.run(sh('exit 3'), NOTHING)];
+    const confirmed = await node.run(sh('exit 2'), NOTHING);
+    const open = await node.run(sh('exit 3'), NOTHING);
     node.supervisor.forget(confirmed);
     await node.run({ command: ['true'] });
     await node.supervisor.close('keep');

@@ -18,16 +18,19 @@ test('removals of an earlier process are completed, also next to unrelated files
 });
 
 test('a path is free immediately, and its contents are removed soon', async () => {
-  const [folder, jobs] = [await tempFolder(), await tempFolder()];
+  const folder = await tempFolder();
+  const jobs = await tempFolder();
   const remover = createRemover({ logger: pino({ level: 'silent' }) }, { folder });
   const work = join(jobs, 'work');
   mkdirSync(join(work, 'inner'), { recursive: true });
-  expect([remover.remove(work), existsSync(work)]).toEqual([true, false]);
+  expect(remover.remove(work)).toBe(true);
+  expect(existsSync(work)).toBe(false);
   await expect.poll(() => readdirSync(folder)).toEqual([]);
 });
 
 test('without a free thread, folders are removed together with the next ones', async () => {
-  const [folder, jobs] = [await tempFolder(), await tempFolder()];
+  const folder = await tempFolder();
+  const jobs = await tempFolder();
   mkdirSync(join(folder, 'earlier'));
   const createThread = vi
     .fn(() => new Worker(PROGRAM))
@@ -43,7 +46,8 @@ test('without a free thread, folders are removed together with the next ones', a
 });
 
 test('an idle thread ends, and the next removal starts another', async () => {
-  const [folder, jobs] = [await tempFolder(), await tempFolder()];
+  const folder = await tempFolder();
+  const jobs = await tempFolder();
   let ended = 0;
   const createThread = () => new Worker(PROGRAM).once('exit', () => (ended += 1));
   const remover = createRemover({ logger: pino({ level: 'silent' }), createThread }, { folder, threadIdleMs: 1 });
@@ -56,7 +60,8 @@ test('an idle thread ends, and the next removal starts another', async () => {
 });
 
 test('after a crash of the thread, the next removal starts another', async () => {
-  const [folder, jobs] = [await tempFolder(), await tempFolder()];
+  const folder = await tempFolder();
+  const jobs = await tempFolder();
   mkdirSync(join(folder, 'earlier'));
   const crashing = new Worker('throw new Error("bug")', { eval: true });
   const createThread = vi.fn(() => new Worker(PROGRAM)).mockReturnValueOnce(crashing);

@@ -38,7 +38,8 @@ describe('a job as another user', needs('root'), () => {
     const piped = new ExecClient(node.supervisor.openExec({ key, command, terminal: null }));
     piped.send({ kind: 'endOfInput' });
     await piped.end();
-    expect([piped.text(), piped.text('stderr')]).toEqual([`${user}\n`, 'error\n']);
+    expect(piped.text()).toBe(`${user}\n`);
+    expect(piped.text('stderr')).toBe('error\n');
     const terminal = { columns: 80, rows: 24, type: 'dumb' };
     const typed = new ExecClient(
       node.supervisor.openExec({ key, command: ['sh', '-c', 'id -un; echo more > $(tty)'], terminal }),

@@ -23,7 +23,8 @@ export function runFilter(filter: Uint8Array, { audit, number, args = [] }: Syst
   ]);
   let loaded = 0;
   for (let at = 0; ; at += 1) {
-    const [code, value] = [program.readUInt16LE(at * 8), program.readUInt32LE(at * 8 + 4)];
+    const code = program.readUInt16LE(at * 8);
+    const value = program.readUInt32LE(at * 8 + 4);
     const jump = (isTrue: boolean) => (at += program.readUInt8(at * 8 + (isTrue ? 2 : 3)));
     if (code === 0x06) return RESULTS.get(value);
     if (code === 0x20) loaded = data.get(value) ?? 0;

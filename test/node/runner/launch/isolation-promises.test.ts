@@ -14,7 +14,8 @@ net:[1]\npid:[2]\nmnt:[3]\nipc:[4]\n`;
 
 test('a job that starts without being isolated fails the trial', async () => {
   const launcher = await chooseLauncher({ logger }, { prefer: 'node' });
-  const [processes, makePipe] = [searchProcesses({ launcher }), await chooseMakePipe()];
+  const processes = searchProcesses({ launcher });
+  const makePipe = await chooseMakePipe();
   const dependencies = { logger, launcher, processes, makePipe, remover: { remove: () => true } };
   const problem = await tryPromises(createTryEnclosure(dependencies, tempDataDir()), {
     ...SANDBOX,

@@ -24,7 +24,8 @@ test('signals wait while the container starts, except for KILL, so that they do 
   };
   expect(signal('SIGTERM')).toEqual(['SIGTERM']);
   writeFileSync(files.log, '');
-  expect([signal('SIGTERM', 'SIGCONT'), signal('SIGKILL')]).toEqual([[], ['SIGKILL']]);
+  expect(signal('SIGTERM', 'SIGCONT')).toEqual([]);
+  expect(signal('SIGKILL')).toEqual(['SIGKILL']);
   expect(signal('SIGINT', 'SIGCONT')).toEqual([]);
   // A process outside of any container.
   writeFileSync(files.pid, String(process.pid));

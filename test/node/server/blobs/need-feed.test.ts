@@ -72,7 +72,10 @@ class FollowedFeed {
   #take(change: NeededChange): void {
     if (change.kind === 'limits') return;
     this.updates += 1;
-    if (change.kind === 'all') [this.trees, this.blobs] = [new Set(), new Set()];
+    if (change.kind === 'all') {
+      this.trees = new Set();
+      this.blobs = new Set();
+    }
     const setOf = ({ content }: Need) => (content === 'tree' ? this.trees : this.blobs);
     for (const need of change.kind === 'all' ? [] : change.dropped) expect(setOf(need)?.delete(need.digest)).toBe(true);
     for (const need of change.kind === 'all' ? change.needed : change.added) setOf(need)?.add(need.digest);
@@ -89,7 +92,8 @@ describe('the trees that are needed', () => {
     await followed.put(job(2, 'queued', { inputs }), null);
     await followed.put(job(1, 'running', { inputs }), 'queued');
     await followed.put(job(1, 'succeeded', { inputs }), 'running');
-    expect([followed.trees, followed.updates]).toEqual([new Set([tree('a')]), 2]);
+    expect(followed.trees).toEqual(new Set([tree('a')]));
+    expect(followed.updates).toBe(2);
     await followed.put(job(2, 'succeeded', { inputs }), 'queued');
     expect(followed.trees).toEqual(new Set());
     await followed.put(job(2, 'queued', { inputs }), 'succeeded');
@@ -127,7 +131,8 @@ describe('the trees that are needed', () => {
     caughtUp.resolve();
     await started;
     await settled();
-    expect([followed.trees, followed.updates]).toEqual([new Set([tree('a'), tree('b')]), 1]);
+    expect(followed.trees).toEqual(new Set([tree('a'), tree('b')]));
+    expect(followed.updates).toBe(1);
     followed.jobs.clear();
     followed.feed.restored();
     expect(followed.trees).toEqual(new Set());
@@ -163,7 +168,8 @@ describe('the trees that are needed', () => {
     await followed.feed.start();
     await followed.put(job(1, 'queued'), null);
     await followed.put(job(1, 'succeeded', {}, tree('a')), 'queued');
-    expect([followed.updates, followed.looked]).toEqual([1, []]);
+    expect(followed.updates).toBe(1);
+    expect(followed.looked).toEqual([]);
   });
 
   it('include named content until its last name is deleted', async () => {
@@ -172,11 +178,13 @@ describe('the trees that are needed', () => {
       ({ space: 's', project: 'p', name: 'n', content, digest, parts }) as never;
     followed.names.set('before', named('tree', tree('a')));
     await followed.feed.start();
-    expect([followed.trees, followed.blobs]).toEqual([new Set([tree('a')]), new Set()]);
+    expect(followed.trees).toEqual(new Set([tree('a')]));
+    expect(followed.blobs).toEqual(new Set());
     await followed.name('image', named('blob', tree('b'), tree('c'), tree('d')));
     await followed.name('other', named('blob', tree('e'), tree('c')));
     await followed.name('before', null);
-    expect([followed.trees, followed.blobs]).toEqual([new Set(), new Set(['b', 'c', 'd', 'e'].map(tree))]);
+    expect(followed.trees).toEqual(new Set());
+    expect(followed.blobs).toEqual(new Set(['b', 'c', 'd', 'e'].map(tree)));
     const updates = followed.updates;
     await followed.name('image', named('blob', tree('b'), tree('c'), tree('d')));
     expect(followed.updates).toBe(updates);

@@ -51,7 +51,8 @@ describe('createCluster', () => {
   ])('does not wait when there are other %s, because the log has its first entry', async (_what, configuration) => {
     const { create, proposed, barriers } = setUp(configuration);
     expect(await create()).toBeNull();
-    expect([barriers(), proposed]).toEqual([0, []]);
+    expect(barriers()).toBe(0);
+    expect(proposed).toEqual([]);
   });
 
   it('creates no cluster when this node was removed from its own', async () => {

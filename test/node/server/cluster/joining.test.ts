@@ -106,7 +106,9 @@ describe('the trial of a join token', () => {
       () => 'accepted',
       (error: { code: string }) => error.code,
     );
-    expect([result, proposed, added]).toEqual([expected, [], []]);
+    expect(result).toEqual(expected);
+    expect(proposed).toEqual([]);
+    expect(added).toEqual([]);
   });
 });
 
@@ -156,7 +158,8 @@ describe('a node that joins', () => {
     const { network, proposed, added } = setUp(STRANGER);
     const request = { ...REQUEST, succession: { former: LEARNER, proof: 'forged' } };
     await expect(join({ network, logger, signal }, [], request)).rejects.toMatchObject({ code: 'joinRefused' });
-    expect([proposed, added]).toEqual([[], []]);
+    expect(proposed).toEqual([]);
+    expect(added).toEqual([]);
   });
 
   it('does not replace a member that still runs, because the node was a copy of it', async () => {

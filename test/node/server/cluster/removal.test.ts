@@ -93,7 +93,8 @@ describe('a node whose key is refused', () => {
     expect(warnings.list()).toEqual([{ code: 'keyRefused', detail: expect.stringMatching(/rejoin .*other$/) }]);
     Object.assign(seen, { leader: LEADER, connected: [LEADER] });
     await vi.advanceTimersByTimeAsync(LONG);
-    expect([warnings.list(), seen.removed]).toEqual([[], 0]);
+    expect(warnings.list()).toEqual([]);
+    expect(seen.removed).toBe(0);
   });
 });
 

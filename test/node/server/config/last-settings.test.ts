@@ -48,7 +48,8 @@ it('restarts with all settings of the last start, from every source, and stores 
 it('uses only the given settings at any other start, so that settings can be removed', async () => {
   await start({ exec: false, cpu: '2' });
   const other = await start({ cpu: '3' });
-  expect([other.exec, other.history.dropped]).toEqual(['allowed', [expect.stringContaining('--no-exec')]]);
+  expect(other.exec).toBe('allowed');
+  expect(other.history.dropped).toEqual([expect.stringContaining('--no-exec')]);
   const file = join(temp.path, 'empty.json');
   await writeFile(file, '{}');
   expect((await start({}, { file })).runner?.cpu).toBeNull();

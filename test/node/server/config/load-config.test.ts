@@ -226,7 +226,9 @@ describe('a node that was started before', () => {
     await lastStart({ http: '127.0.0.1:4001', p2p: '127.0.0.1:4002', grpc: '127.0.0.1:4003' });
     const file = await configFile({ grpc: '127.0.0.1:5003' });
     const config = await load({ flags: { http: '127.0.0.1:5001' }, env: { QUORATE_P2P: '127.0.0.1:5002' }, file });
-    expect([config.http.port, config.p2p.port, config.grpc.port]).toEqual([5001, 5002, 5003]);
+    expect(config.http.port).toBe(5001);
+    expect(config.p2p.port).toBe(5002);
+    expect(config.grpc.port).toBe(5003);
   });
 
   it('reuses its previous port for port 0, and picks another if that is in use', async () => {

@@ -148,7 +148,8 @@ it('a deadline ends a call whose client sends nothing', async () => {
 });
 
 it.each(['the call', 'the connection'])('an upload does not look complete when the client ends %s', async (what) => {
-  const [entered, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<unknown>()];
+  const entered = Promise.withResolvers<void>();
+  const ended = Promise.withResolvers<unknown>();
   const { open, session } = await setUp({
     async write(requests, { signal }) {
       const reading = Array.fromAsync(requests, () => entered.resolve());

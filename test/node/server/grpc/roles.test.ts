@@ -84,7 +84,8 @@ const METHODS = services.flatMap((registration) =>
 );
 
 it('every method authorises each role by its scope, in its own project and in another', async () => {
-  const [expected, actual] = [new Map<string, string>(), new Map<string, string>()];
+  const expected = new Map<string, string>();
+  const actual = new Map<string, string>();
   for (const { registration, method } of METHODS) {
     const scope = registration.scopes[method.localName]!;
     const isInProject = registration.projects?.[method.localName] !== undefined;
@@ -114,7 +115,9 @@ it('a request without a project defaults to the only project of its token', asyn
     const field = registration.projects?.[method.localName];
     if (typeof field !== 'string') continue;
     const ask = async (role: string) => (await call(registration, method, role, ''))[field];
-    expect([method.name, await ask('maintainer'), await ask('admin')]).toEqual([method.name, 'own', '']);
+    expect(method.name).toEqual(method.name);
+    expect(await ask('maintainer')).toBe('own');
+    expect(await ask('admin')).toBe('');
   }
 });
 

@@ -70,7 +70,8 @@ it('an error that repeats a long text of the client fits into the headers', asyn
     () => expect.unreachable(),
     (error: unknown) => error as ServiceError,
   );
-  expect([code, details.length]).toEqual([status.NOT_FOUND, GRPC_LIMITS.detailChars]);
+  expect(code).toEqual(status.NOT_FOUND);
+  expect(details.length).toEqual(GRPC_LIMITS.detailChars);
 });
 
 it('a health watch lasts until the client or the server ends it', async () => {

@@ -79,7 +79,8 @@ describe('a node with hosted runners', () => {
     const { replica, nodes } = await setUp();
     const { index } = replica;
     await nodes[1].register(REGISTRATION);
-    expect([await nodes[1].nextJob(REGISTRATION, 0, NEVER), replica.index]).toEqual([null, index]);
+    expect(await nodes[1].nextJob(REGISTRATION, 0, NEVER)).toBeNull();
+    expect(replica.index).toEqual(index);
     await nodes[1].register({ ...REGISTRATION, labels: { executor: 'fleet', os: 'linux' } });
     expect(replica.state.runners.get(H1)?.labels).toEqual({ executor: 'fleet', os: 'linux' });
   });
@@ -125,7 +126,8 @@ describe('a node with hosted runners', () => {
     const waiting = nodes[0].nextJob(REGISTRATION, LONG_MS, NEVER);
     replica.local(command);
     submitted(1);
-    expect([await waiting, replica.job(1).state]).toEqual([null, 'queued']);
+    expect(await waiting).toBeNull();
+    expect(replica.job(1).state).toBe('queued');
   });
 
   it('refuses reports about a job that the runner does not hold', async () => {
@@ -143,7 +145,8 @@ describe('a node with hosted runners', () => {
     await nodes[0].nextJob(REGISTRATION, 0, NEVER);
     await nodes[1].leave(AT);
     await nodes[0].leave(AT);
-    expect([replica.job(1).state, replica.state.runners.size]).toEqual(['queued', 0]);
+    expect(replica.job(1).state).toBe('queued');
+    expect(replica.state.runners.size).toBe(0);
   });
 
   it('renews leases at the leader, once for many requests', async () => {
@@ -199,7 +202,8 @@ describe('the leases of hosted runners', () => {
     };
     expect(await hear(20)).toBe(false);
     network.isCut = true;
-    expect([await hear(6), await hear(3)]).toEqual([false, true]);
+    expect(await hear(6)).toBe(false);
+    expect(await hear(3)).toBe(true);
     network.isCut = false;
     expect(await hear(1)).toBe(false);
     network.isCut = true;
@@ -212,7 +216,8 @@ describe('the leases of hosted runners', () => {
     await pass(SILENCE_MS);
     expect(replica.state.runners.get(H1)?.state).toBe('ready');
     await pass(1);
-    expect([replica.state.runners.get(H1)?.state, replica.job(1).state]).toEqual(['lost', 'queued']);
+    expect(replica.state.runners.get(H1)?.state).toBe('lost');
+    expect(replica.job(1).state).toBe('queued');
   });
 
   it('end for a job that the runner never started, which does not count as lost', async () => {

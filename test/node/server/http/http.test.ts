@@ -78,7 +78,8 @@ describe('HEAD', () => {
   it('answers as GET does, without the body', async () => {
     const { ask, core } = await serve();
     const path = `/v1/jobs/${core.addJob('succeeded').id}`;
-    const [read, asked] = [await ask('GET', path), await ask('HEAD', path)];
+    const read = await ask('GET', path);
+    const asked = await ask('HEAD', path);
     const { 'content-length': length, 'content-type': type } = read.headers;
     expect(asked).toMatchObject({ status: 200, text: '', headers: { 'content-length': length, 'content-type': type } });
     expect(await ask('HEAD', '/v1/jobs/01890000-0000-7000-8000-00000000ffff')).toMatchObject({ status: 404, text: '' });
@@ -100,7 +101,9 @@ describe('a body of an unexpected type', () => {
     for (const { method, path, body } of ENDPOINTS) {
       if (body?.kind !== 'json') continue;
       const answer = await ask(method, path.replaceAll(/:\w+/g, '01890000-0000-7000-8000-000000000001'), { json });
-      expect([path, answer.status, answer.problem().code]).toEqual([path, 400, 'invalidRequest']);
+      expect(path).toEqual(path);
+      expect(answer.status).toBe(400);
+      expect(answer.problem().code).toBe('invalidRequest');
     }
   });
 });

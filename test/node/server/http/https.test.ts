@@ -127,7 +127,8 @@ describe('a node that other machines can reach', () => {
     const { server, port } = await serve(new FakeCore(), { address, url: 'http://pod-1.test:80' });
     expect(server.url).toBe('http://pod-1.test:80');
     const statusAs = async (host: string) => (await ask(`http://127.0.0.1:${port}/healthz`, { host })).status;
-    expect([await statusAs('pod-1.test'), await statusAs('pod-2.test')]).toEqual([200, 403]);
+    expect(await statusAs('pod-1.test')).toBe(200);
+    expect(await statusAs('pod-2.test')).toBe(403);
   });
 
   it('logs one warning while it has no certificate', async () => {

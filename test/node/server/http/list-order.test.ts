@@ -23,7 +23,8 @@ const LISTS = [
 ];
 
 function objectsNamed(name: string): readonly Command[] {
-  const [url, login] = [`https://${name}.example`, { clientId: 'quorate', scope: 'openid' }];
+  const url = `https://${name}.example`;
+  const login = { clientId: 'quorate', scope: 'openid' };
   return [
     { kind: 'setIdentityProvider', name, issuer: url, audience: 'quorate', ttlMs: 1000, rules: [], login },
     { kind: 'setGitlabConnection', name, url, sealed: 'x', maxJobs: 1, template: {} },
@@ -54,7 +55,8 @@ it('no list depends on the order in which a member has loaded or received its re
   const readAll = async (): Promise<Record<string, { readonly items?: readonly unknown[] }>> => {
     const answers = LISTS.map(async ({ path }) => {
       const answer = await ask('GET', path === '/v1/names' ? `${path}?space=files` : path);
-      expect([path, answer.status]).toEqual([path, 200]);
+      expect(path).toEqual(path);
+      expect(answer.status).toBe(200);
       return [path, answer.json()] as const;
     });
     return Object.fromEntries(await Promise.all(answers)) as never;

@@ -185,7 +185,8 @@ function withoutId(text: string): string {
 
 it('every route allows each role what its definition says, in its own project and in another', async () => {
   const served = await serve(core, { blobs, layerRoutes });
-  const [expected, actual] = [new Map<string, string>(), new Map<string, string>()];
+  const expected = new Map<string, string>();
+  const actual = new Map<string, string>();
   for (const route of routes) {
     // Its answer depends on the token itself, not on its rights: test/src/state/access/permissions.test.ts.
     if (nameOf(route) === 'DELETE /v1/tokens/self') continue;

@@ -279,14 +279,17 @@ describe('the guard against other sites', async () => {
     const of = (origin: string) => ({ origin, 'sec-fetch-site': 'cross-site' });
     const asks = { 'access-control-request-method': 'POST', 'access-control-request-headers': 'authorization' };
     const preflight = await ask('OPTIONS', '/v1/jobs', { headers: { ...of('https://jobs.example'), ...asks } });
-    expect([preflight.status, preflight.headers['access-control-allow-origin']]).toEqual([204, 'https://jobs.example']);
+    expect(preflight.status).toBe(204);
+    expect(preflight.headers['access-control-allow-origin']).toBe('https://jobs.example');
     expect(preflight.headers['access-control-allow-headers']).toContain('authorization');
     expect(core.calls).toEqual([]);
     const job = { json: { command: ['true'] } };
     const taken = await ask('POST', '/v1/jobs', { ...job, headers: of('https://jobs.example') });
-    expect([taken.status, taken.headers['access-control-allow-origin']]).toEqual([201, 'https://jobs.example']);
+    expect(taken.status).toBe(201);
+    expect(taken.headers['access-control-allow-origin']).toBe('https://jobs.example');
     const refused = await ask('GET', '/v1/nothing', { headers: of('https://jobs.example') });
-    expect([refused.status, refused.headers['access-control-allow-origin']]).toEqual([404, 'https://jobs.example']);
+    expect(refused.status).toBe(404);
+    expect(refused.headers['access-control-allow-origin']).toBe('https://jobs.example');
 
     for (const origin of ['https://evil.example', 'http://jobs.example', 'https://jobs.example:8443', 'null']) {
       const answers = [

@@ -70,19 +70,22 @@ describe('the renewals of a member', () => {
     expect(await a.renewals.renew(FIRST)).toBe('unreachable');
     link.isCut = false;
     leases.stop();
-    expect([await b.renewals.renew(FIRST), await leader.renewals.renew(FIRST)]).toEqual(['unreachable', 'unreachable']);
+    expect(await b.renewals.renew(FIRST)).toBe('unreachable');
+    expect(await leader.renewals.renew(FIRST)).toBe('unreachable');
   });
 
   it('are sent one by one while the leader may be of an older version', async () => {
     const { a, link } = setUp([2]);
-    expect([await a.renewals.renew(FIRST), link.requests]).toEqual(['renewed', ['renewLease']]);
+    expect(await a.renewals.renew(FIRST)).toBe('renewed');
+    expect(link.requests).toEqual(['renewLease']);
   });
 
   it('show every member where a session is', async () => {
     const { leader, a, b, link } = setUp();
     expect(await b.locator.locate(FIRST.runner)).toBeNull();
     await a.renewals.renew(FIRST);
-    expect([await b.locator.locate(FIRST.runner), await leader.locator.locate(FIRST.runner)]).toEqual(['a', 'a']);
+    expect(await b.locator.locate(FIRST.runner)).toBe('a');
+    expect(await leader.locator.locate(FIRST.runner)).toBe('a');
     await leader.renewals.renew(FIRST);
     expect(await a.locator.locate(FIRST.runner)).toBe('node');
     link.isCut = true;

@@ -63,7 +63,8 @@ describe('Leases', () => {
     register(FIRST, more);
     leases.start();
     for (const ms of [0, LOST_AFTER_MS - 1, 2]) await pass(ms);
-    expect([proposed.length, warnings.length]).toEqual([1, count]);
+    expect(proposed.length).toBe(1);
+    expect(warnings.length).toEqual(count);
   });
 
   it('keeps a runner that renews', async () => {
@@ -115,7 +116,8 @@ describe('Leases', () => {
     await pass(0);
     await pass(7 * LOST_AFTER_MS);
     await pass(0);
-    expect([leases.renew(RUNNER, FIRST), proposed]).toEqual(['renewed', []]);
+    expect(leases.renew(RUNNER, FIRST)).toBe('renewed');
+    expect(proposed).toEqual([]);
     await pass(LOST_AFTER_MS + 1);
     expect(proposed).toHaveLength(1);
   });

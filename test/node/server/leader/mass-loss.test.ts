@@ -108,7 +108,8 @@ describe('a leader with many runners', () => {
     expect(renew(ids)).toEqual(['notLeader']);
     fail();
     await pass(2 * LEADER_TIMES.reviewMs);
-    expect([renew(ids), proposals.length]).toEqual([['notLeader'], 2]);
+    expect(renew(ids)).toEqual(['notLeader']);
+    expect(proposals.length).toBe(2);
     commit();
     await pass(1);
     expect(renew(ids)).toEqual(['unknown']);

@@ -62,7 +62,8 @@ it.each(['assigned', 'running'])('ends a cancelled attempt that is %s long after
 });
 
 it('leaves alone the runners of members, and attempts that may still run', async () => {
-  const [ofMember, unlimited] = [setUp({ timeout: '1s' }, R1), setUp({})];
+  const ofMember = setUp({ timeout: '1s' }, R1);
+  const unlimited = setUp({});
   for (const { cluster } of [ofMember, unlimited]) cluster.system(started(1, 1));
   ofMember.cluster.local(cancel(1));
   for (const { stateAfter } of [ofMember, unlimited])

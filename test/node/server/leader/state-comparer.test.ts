@@ -109,7 +109,8 @@ describe('a leader', () => {
     answers.set('b', ['none']);
     answers.set('c', ['none']);
     await reviewAfter(SOON_MS);
-    expect([reported, comparer.difference]).toEqual([[], null]);
+    expect(reported).toEqual([]);
+    expect(comparer.difference).toBeNull();
     expect(await results()).toEqual({ incomplete: 1 });
     await reviewAfter(INTERVAL_MS);
     expect(await results()).toEqual({ incomplete: 1, equal: 1 });

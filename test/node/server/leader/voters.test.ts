@@ -194,7 +194,8 @@ describe('the leader', () => {
     const { made, asked, pass, refuse } = setUp({ voters: 'a', learners: 'b' });
     refuse(new Error('not now'));
     await pass(0);
-    expect([made, asked()]).toEqual([[], 1]);
+    expect(made).toEqual([]);
+    expect(asked()).toBe(1);
     refuse(null);
     await pass(500);
     expect(made).toEqual(['ab/']);
@@ -330,5 +331,6 @@ it('forgets a removed member, and starts from zero when the same ID returns', ()
   watch.review([], 1);
   expect(watch.heardMsAgo(B, 5)).toBe(null);
   watch.review(progress('silent'), 10);
-  expect([watch.heardMsAgo(B, 15), watch.silentMs(B, 15)]).toEqual([null, 5]);
+  expect(watch.heardMsAgo(B, 15)).toBeNull();
+  expect(watch.silentMs(B, 15)).toBe(5);
 });

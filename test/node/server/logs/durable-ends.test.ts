@@ -59,7 +59,8 @@ function setUp() {
 it('costs one blob for the logs of several ends, and none for silent or lost attempts', async () => {
   const { ends, end, world } = setUp();
   const without = [end(1, 0, { silent: true }), end(2, 5000, { outcome: 'lost' })];
-  expect([await ends.withLogs(without), world.puts]).toEqual([without, 0]);
+  expect(await ends.withLogs(without)).toEqual(without);
+  expect(world.puts).toBe(0);
   const reported = [end(3, 5000), ...without, end(4, 6000)];
   const record = {
     kind: 'archiveLogs',
@@ -68,7 +69,8 @@ it('costs one blob for the logs of several ends, and none for silent or lost att
       { job: jobId(4), stdout: 6000 },
     ],
   };
-  expect([await ends.withLogs(reported), world.puts]).toMatchObject([[...reported, record], 1]);
+  expect(await ends.withLogs(reported)).toMatchObject([...reported, record]);
+  expect(world.puts).toBe(1);
 });
 
 it('costs no blob for a short log, which is read from its record, but only from level 4 on', async () => {
@@ -77,7 +79,8 @@ it('costs no blob for a short log, which is read from its record, but only from 
   if (kept?.kind !== 'keepLog') throw new Error('the log is not in the entry');
   const query = { stream: 'both', from: { stdout: 2, stderr: 0 }, maxBytes: null } as const;
   const pieces = new ArchivedLogs({} as never).read({ ...kept, at: 0 }, query, new AbortController().signal);
-  expect([await Array.fromAsync(pieces, ({ data }) => Buffer.from(data).toString()), world.puts]).toEqual([['xxx'], 0]);
+  expect(await Array.fromAsync(pieces, ({ data }) => Buffer.from(data).toString())).toEqual(['xxx']);
+  expect(world.puts).toBe(0);
   world.level = 3;
   expect((await ends.withLogs([end(2, 5)])).map(({ kind }) => kind)).toEqual(['ended', 'archiveLogs']);
 });
@@ -95,7 +98,8 @@ it('records every log when they need several blobs, and stores a long one only o
   await ends.prepare(long);
   const commands = await ends.withLogs([long, ...[1, 2, 3, 4, 5].map((n) => end(n, MIB))]);
   const counts = commands.flatMap((command) => (command.kind === 'archiveLogs' ? [command.logs.length] : []));
-  expect([counts, world.puts]).toEqual([[4, 1, 1], 3]);
+  expect(counts).toEqual([4, 1, 1]);
+  expect(world.puts).toBe(3);
 });
 
 it('lets no attempt succeed while too few members can store its log', async () => {

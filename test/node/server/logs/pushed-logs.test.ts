@@ -83,7 +83,8 @@ describe('the log of a hosted runner', () => {
 
   it('is closed if its attempt has ended inside a snapshot, and given up if it has moved there', async () => {
     const { replica, open, start, archived } = await setUp();
-    const [previous, last] = [open('a'), open('b')];
+    const previous = open('a');
+    const last = open('b');
     await start(previous);
     await start(last);
     await last.append(KEY, [piece(0, 'one\n')], NOTHING);
@@ -110,9 +111,11 @@ describe('the log of a hosted runner', () => {
     expect(await logs.append(KEY, [piece(4, 'two\n')], { stdout: 4, stderr: 0 })).toBe('stored');
     disk.free = disk.total;
     expect(await logs.append(KEY, [piece(8, 'three\n')], { stdout: 8, stderr: 0 })).toBe('stored');
-    expect([logs.sizes(KEY).stdout, [...logs.cuts(KEY).keys()]]).toEqual([4, ['stdout']]);
+    expect(logs.sizes(KEY).stdout).toBe(4);
+    expect([...logs.cuts(KEY).keys()]).toEqual(['stdout']);
     await logs.append(KEY, [piece(0, 'one\ntwo\nthree\n')], NOTHING);
-    expect([logs.sizes(KEY).stdout, logs.cuts(KEY).size]).toEqual([14, 0]);
+    expect(logs.sizes(KEY).stdout).toBe(14);
+    expect(logs.cuts(KEY).size).toBe(0);
   });
 
   it('is truncated at the limit, and reports that', async () => {
@@ -123,7 +126,8 @@ describe('the log of a hosted runner', () => {
     expect(logs.cuts(KEY).size).toBe(0);
     expect(await logs.append(KEY, [piece(6, 'o\n')], { stdout: 6, stderr: 0 })).toBe('stored');
     expect(await logs.append(KEY, [piece(8, 'three\n')], { stdout: 8, stderr: 0 })).toBe('stored');
-    expect([logs.sizes(KEY).stdout, [...logs.cuts(KEY)]]).toEqual([6, [['stdout', 'at 6 bytes']]]);
+    expect(logs.sizes(KEY).stdout).toBe(6);
+    expect([...logs.cuts(KEY)]).toEqual([['stdout', 'at 6 bytes']]);
   });
 
   it('has no duplicates when the runner resends it after a restart of the node', async () => {
@@ -138,7 +142,8 @@ describe('the log of a hosted runner', () => {
 
   it('continues for its readers at the member to which the runner has moved', async () => {
     const { replica, open, start } = await setUp();
-    const [a, b] = [open('a'), open('b')];
+    const a = open('a');
+    const b = open('b');
     await start(a);
     await a.append(KEY, [piece(0, 'one\n')], NOTHING);
     const first = textOf(a.readerWith(NO_OWN).read(KEY, FOLLOW, NEVER));
@@ -157,14 +162,16 @@ describe('the log of a hosted runner', () => {
 
   it('is missing its beginning when the runner comes back, until it has sent it again', async () => {
     const { replica, open, start } = await setUp();
-    const [a, b] = [open('a'), open('b')];
+    const a = open('a');
+    const b = open('b');
     await start(a);
     await a.append(KEY, [piece(0, 'one\n')], NOTHING);
     await start(b);
     a.changed(replica.last.events);
     await start(a);
     const after = { stdout: 4, stderr: 0 };
-    expect([await a.append(KEY, [piece(4, 'two\n')], after), await a.append(KEY, [], after)]).toEqual(['gap', 'gap']);
+    expect(await a.append(KEY, [piece(4, 'two\n')], after)).toBe('gap');
+    expect(await a.append(KEY, [], after)).toBe('gap');
     expect(await a.append(KEY, [piece(0, 'one\n'), piece(4, 'two\n')], NOTHING)).toBe('stored');
     expect(await textOf(a.readerWith(NO_OWN).read(KEY, { ...FOLLOW, follow: false }, NEVER))).toBe('one\ntwo\n');
   });

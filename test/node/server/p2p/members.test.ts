@@ -35,7 +35,8 @@ describe('a member that belongs to another cluster now', () => {
 
 describe('a member with another cluster key', () => {
   test('is reported, also if one of its addresses is closed, until it is down or accepts the key', async () => {
-    const [key, limits] = [await createNodeKey(), { addressDialTimeoutMs: 300, redialMinMs: 5, redialMaxMs: 20 }];
+    const key = await createNodeKey();
+    const limits = { addressDialTimeoutMs: 300, redialMinMs: 5, redialMaxMs: 20 };
     const first = await cluster.start({ limits });
     const closed = `/ip4/127.0.0.1/tcp/${new URL(await refusedUrl()).port}`;
     const startRefusing = async () => {
@@ -56,7 +57,8 @@ describe('a member with another cluster key', () => {
 
 describe('two members', () => {
   test('report each other as up once, and as down when one closes', async () => {
-    const [first, second] = [await cluster.start(), await cluster.start()];
+    const first = await cluster.start();
+    const second = await cluster.start();
     const events: string[] = [];
     first.onConnectivity((peer, state) => events.push(`${state} ${peer}`));
     introduce([first, second]);
@@ -70,7 +72,8 @@ describe('two members', () => {
   });
 
   test('answer requests as soon as one reports the other as up', async () => {
-    const [first, second] = [await cluster.start(), await cluster.start()];
+    const first = await cluster.start();
+    const second = await cluster.start();
     second.handle('control', async (from, body) => bytes(`${text(body)} from ${from}`));
     const answer = new Promise<Uint8Array>((resolve, reject) => {
       first.onConnectivity(
@@ -198,7 +201,8 @@ describe('two members', () => {
   });
 
   test('answer with `overloaded` beyond the limit of concurrent requests', async () => {
-    const [first, second] = [await cluster.start(), await cluster.start({ limits: { rpcInflight: 2 } })];
+    const first = await cluster.start();
+    const second = await cluster.start({ limits: { rpcInflight: 2 } });
     introduce([first, second]);
     await connected([first, second]);
     second.handle('control', () => new Promise(() => {}));
@@ -234,7 +238,8 @@ describe('two members', () => {
 
   test('are counted in the stats and metrics', async () => {
     const registry = new Registry();
-    const [first, second] = [await cluster.start({ registry }), await cluster.start()];
+    const first = await cluster.start({ registry });
+    const second = await cluster.start();
     introduce([first, second]);
     await connected([first, second]);
     second.handle('control', async (_from, body) => body);

@@ -65,10 +65,8 @@ describe('a member in another process', () => {
 describe('a member that moved', () => {
   test('is found through the other members', async () => {
     const key = await createNodeKey();
-    const [first, third] = [
-      await cluster.start(),
-      await cluster.start({ limits: { redialMaxMs: 300, lookupIntervalMs: 300 } }),
-    ];
+    const first = await cluster.start();
+    const third = await cluster.start({ limits: { redialMaxMs: 300, lookupIntervalMs: 300 } });
     const before = await cluster.start({ key });
     const stale = before.addresses();
     await before.close();
@@ -92,7 +90,8 @@ describe('a member that moved', () => {
   });
 
   test('is dialled at its new address from the membership', async () => {
-    const [first, second] = [await cluster.start(), await cluster.start()];
+    const first = await cluster.start();
+    const second = await cluster.start();
     first.setMembers(new Map([[second.self, ['/ip4/127.0.0.1/tcp/1']]]));
     second.setMembers(new Map([[first.self, []]]));
     await pause(200);

@@ -136,7 +136,8 @@ describe('a node with the cluster key that is not a member', () => {
 
   test('stays connected if it becomes a member in time', async () => {
     const limits = { strangerGraceMs: 3000 };
-    const [member, stranger] = [await cluster.start({ limits }), await cluster.start({ limits })];
+    const member = await cluster.start({ limits });
+    const stranger = await cluster.start({ limits });
     member.onJoin(async () => bytes('yes'));
     await stranger.join(member.addresses(), bytes('please'));
     introduce([member, stranger]);
@@ -191,7 +192,9 @@ describe('a member that is removed', () => {
 
 describe('a join request', () => {
   test('returns the refusal of a member without asking others', async () => {
-    const [first, second, stranger] = [await cluster.start(), await cluster.start(), await cluster.start()];
+    const first = await cluster.start();
+    const second = await cluster.start();
+    const stranger = await cluster.start();
     let asked = 0;
     first.onJoin(async () => {
       asked += 1;
@@ -207,12 +210,10 @@ describe('a join request', () => {
   });
 
   test('continues with the next address if no member answers', async () => {
-    const [gone, starting, member, stranger] = [
-      await cluster.start(),
-      await cluster.start(),
-      await cluster.start(),
-      await cluster.start(),
-    ];
+    const gone = await cluster.start();
+    const starting = await cluster.start();
+    const member = await cluster.start();
+    const stranger = await cluster.start();
     const nobody = addressOf(gone);
     await gone.close();
     member.onJoin(async () => bytes('yes'));
@@ -220,14 +221,16 @@ describe('a join request', () => {
   });
 
   test('accepts HOST:PORT as an address', async () => {
-    const [member, stranger] = [await cluster.start(), await cluster.start()];
+    const member = await cluster.start();
+    const stranger = await cluster.start();
     member.onJoin(async () => bytes('yes'));
     const port = addressOf(member).split('/')[4];
     expect(text(await stranger.join([`127.0.0.1:${port}`], bytes('x')))).toBe('yes');
   });
 
   test('reports an address where no node listens', async () => {
-    const [gone, stranger] = [await cluster.start(), await cluster.start()];
+    const gone = await cluster.start();
+    const stranger = await cluster.start();
     const nobody = addressOf(gone);
     await gone.close();
     const failure = await failureOf(stranger.join([nobody], bytes('x')));
@@ -262,7 +265,9 @@ describe('a join request', () => {
   });
 
   test('reports another node at the address', async () => {
-    const [member, other, stranger] = [await cluster.start(), await cluster.start(), await cluster.start()];
+    const member = await cluster.start();
+    const other = await cluster.start();
+    const stranger = await cluster.start();
     const address = addressOf(member).replace(member.self, other.self);
     expect(String(await failureOf(stranger.join([address], bytes('x'))))).toContain('a different node');
   });

@@ -10,7 +10,8 @@ import { announceEngines, POOL_FILE, setPool } from '../../../src/machine-builde
 import { DISPATCH } from '../../../../node/server/p2p/dispatch-messages.ts';
 import { testMember } from '../../../support/test-member.ts';
 
-const [PLAIN, ABLE] = ['plain' as NodeId, 'able' as NodeId];
+const PLAIN = 'plain' as NodeId;
+const ABLE = 'able' as NodeId;
 const FILE = checkPoolFile(POOL_FILE);
 
 /** The checks of a member without engines. */

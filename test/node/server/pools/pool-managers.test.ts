@@ -40,7 +40,9 @@ describe('a pool that works', () => {
     await vi.advanceTimersByTimeAsync(100);
     expect(engine.created).toHaveLength(1);
     await world.until(() => isEmpty(world));
-    expect([engine.created.length, world.stoppedBusy, world.pool().problem]).toEqual([1, [], null]);
+    expect(engine.created.length).toBe(1);
+    expect(world.stoppedBusy).toEqual([]);
+    expect(world.pool().problem).toBeNull();
   });
 
   it('has no timer without pools, and writes nothing while idle', async () => {
@@ -48,9 +50,11 @@ describe('a pool that works', () => {
     expect(vi.getTimerCount()).toBe(0);
     const engine = world.setPool({ min: 1 });
     await world.run(10_000);
-    const [index, lists] = [world.replica.index, engine.count('list')];
+    const index = world.replica.index;
+    const lists = engine.count('list');
     await world.run(5 * MINUTE);
-    expect([world.replica.index, world.machines.length]).toEqual([index, 1]);
+    expect(world.replica.index).toEqual(index);
+    expect(world.machines.length).toBe(1);
     expect(engine.count('list') - lists).toBeLessThanOrEqual(10);
   });
 
@@ -62,7 +66,9 @@ describe('a pool that works', () => {
     world.admin({ kind: 'deletePool', name: 'ci' });
     await world.until(() => world.state.pools.size === 0);
     await world.run(2000);
-    expect([world.replica.job(job).state, isEmpty(world), vi.getTimerCount()]).toEqual(['succeeded', true, 0]);
+    expect(world.replica.job(job).state).toBe('succeeded');
+    expect(isEmpty(world)).toBe(true);
+    expect(vi.getTimerCount()).toBe(0);
   });
 
   it('replaces its machines when their settings change', async () => {
@@ -138,7 +144,8 @@ describe('unknown outcomes', () => {
       world.submit();
       await world.until(() => world.waiting === 0, 2 * MINUTE);
       await world.run(5000);
-      expect([engine.created.length, world.pool().problem]).toEqual([1, null]);
+      expect(engine.created.length).toBe(1);
+      expect(world.pool().problem).toBeNull();
     },
   );
 
@@ -156,7 +163,8 @@ describe('unknown outcomes', () => {
     const { world, engine } = await busy();
     engine.lagMs = Infinity;
     await world.run(3 * MINUTE);
-    expect([world.machines.map(({ state }) => state), engine.count('stop')]).toEqual([['running'], 0]);
+    expect(world.machines.map(({ state }) => state)).toEqual(['running']);
+    expect(engine.count('stop')).toBe(0);
   });
 
   it('removes only that of two machines with one name which has not joined', async () => {
@@ -165,7 +173,8 @@ describe('unknown outcomes', () => {
     engine.add(instance.name);
     engine.instances.add(instance);
     await world.until(() => engine.instances.size === 1, 70_000);
-    expect([[...engine.instances], world.stoppedBusy]).toEqual([[instance], []]);
+    expect([...engine.instances]).toEqual([instance]);
+    expect(world.stoppedBusy).toEqual([]);
   });
 });
 
@@ -180,7 +189,8 @@ describe('another manager', () => {
     world.proposalFault = () => null;
     world.cut(A);
     await world.until(() => world.waiting === 0);
-    expect([engine.created, world.pool().manager?.node]).toEqual([[name], B]);
+    expect(engine.created).toEqual([name]);
+    expect(world.pool().manager?.node).toEqual(B);
   });
 
   it('is not disturbed by a stale one, which knows nothing of its machines', async () => {
@@ -192,7 +202,9 @@ describe('another manager', () => {
     await world.run(MINUTE);
     world.heal(A);
     await world.run(10_000);
-    expect([engine.count('stop'), engine.created.length, world.pool().manager?.node]).toEqual([0, 1, B]);
+    expect(engine.count('stop')).toBe(0);
+    expect(engine.created.length).toBe(1);
+    expect(world.pool().manager?.node).toEqual(B);
   });
 
   it('judges the processes of its predecessor by their workers', async () => {
@@ -209,7 +221,8 @@ describe('another manager', () => {
   it('is chosen only after a silence, among the live members with the fewest pools', () => {
     const world = new PoolWorld();
     for (const name of ['x', 'y']) world.setPool({}, name);
-    expect([world.pool('x').manager?.node, world.pool('y').manager?.node]).toEqual([A, B]);
+    expect(world.pool('x').manager?.node).toEqual(A);
+    expect(world.pool('y').manager?.node).toEqual(B);
     expect(chooseManagers(world.state, () => 1000)).toEqual([]);
     expect(chooseManagers(world.state, (member) => (member === A ? 5000 : 0))).toMatchObject([{ pool: 'x', node: B }]);
     expect(chooseManagers(world.state, () => 5000)).toMatchObject([{ node: null }, { node: null }]);
@@ -226,7 +239,8 @@ describe('an engine that fails', () => {
     const times = engine.calls.filter(({ verb }) => verb === 'start').map(({ at }) => at);
     const pauses = times.slice(1).map((at, i) => Math.floor((at - times[i]!) / 10_000) * 10);
     expect(pauses).toEqual([10, 20, 40, 80, 160, 180, 180]);
-    expect([world.pool().problem, world.machines]).toMatchObject([{ kind: 'shortage', message: 'quota exceeded' }, []]);
+    expect(world.pool().problem).toMatchObject({ kind: 'shortage', message: 'quota exceeded' });
+    expect(world.machines).toMatchObject([]);
     engine.fault = () => null;
     await world.until(() => world.waiting === 0, 4 * MINUTE);
     expect(world.pool().problem).toBeNull();
@@ -361,7 +375,8 @@ describe('machines that fail', () => {
     await world.until(() => world.replica.job(short).state === 'succeeded');
     world.leave(world.machines.find(({ attempts }) => attempts === 1)!.worker!);
     await world.run(1000);
-    expect([world.pool().problem, engine.created.length]).toEqual([null, 3]);
+    expect(world.pool().problem).toBeNull();
+    expect(engine.created.length).toBe(3);
   });
 
   it('waits a minute for a lost worker whose machine runs, and not for one whose machine has ended', async () => {
@@ -391,7 +406,8 @@ describe('machines that fail', () => {
       world.register(worker);
     }
     await vi.advanceTimersByTimeAsync(500);
-    expect([engine.instances.has(instance), world.pool().problem?.kind]).toEqual([false, 'machine']);
+    expect(engine.instances.has(instance)).toBe(false);
+    expect(world.pool().problem?.kind).toBe('machine');
   });
 
   it('removes one that lacks what its pool declares', async () => {
@@ -399,7 +415,8 @@ describe('machines that fail', () => {
     world.labels = { arch: 'arm64' };
     world.setPool({ min: 1 });
     await world.run(5000);
-    expect([world.pool().problem?.message, world.machines]).toEqual([expect.stringMatching(/has arch=arm64$/), []]);
+    expect(world.pool().problem?.message).toEqual(expect.stringMatching(/has arch=arm64$/));
+    expect(world.machines).toEqual([]);
   });
 });
 
@@ -427,7 +444,8 @@ describe('random faults and changes of the manager', () => {
     engine.fault = () => (random() < 0.1 ? pick(faults)! : null);
     world.proposalFault = () => (random() < 0.1 ? pick(['lost', 'dropped'] as const)! : null);
     for (let step = 0; step < 200; step += 1) {
-      const [dice, member] = [random(), pick([A, B])!];
+      const dice = random();
+      const member = pick([A, B])!;
       const worker = pick([...world.state.runners.keys()]);
       if (dice < 0.3) world.submit(random() * 8000);
       else if (dice < 0.36) world.cut(member);

@@ -19,7 +19,8 @@ import { announceEngines, setPool } from '../../../src/machine-builders.ts';
 import { testMember } from '../../../support/test-member.ts';
 import { FakeEngine, type Instance } from './fake-engine.ts';
 
-export const [A, B] = ['a' as NodeId, 'b' as NodeId];
+export const A = 'a' as NodeId;
+export const B = 'b' as NodeId;
 const STEP_MS = 500;
 
 /** Replaces the global clocks and timers. @returns what advances them */

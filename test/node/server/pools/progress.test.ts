@@ -15,13 +15,13 @@ const EDITED = { machine: { cpu: 4, memory: '12GiB' } };
 
 /** The problem of the pool `ci`, on which the API, `explain` and the metric must agree. */
 function shown(world: PoolWorld, job: number): string | null {
-  const [pool, machines, now] = [world.pool(), machinesOf(world.state, 'ci'), Date.now()];
+  const pool = world.pool();
+  const machines = machinesOf(world.state, 'ci');
+  const now = Date.now();
   const { problem } = toPoolView(pool, machines, { scopes: ['jobs:read'] }, now);
   const [explained] = explainPools(world.state, world.replica.job(job).plan, 'admits', now);
-  expect([explained?.problem?.message, alertOf(pool, machines, now)]).toEqual([
-    problem?.message,
-    problem?.kind ?? null,
-  ]);
+  expect(explained?.problem?.message).toEqual(problem?.message);
+  expect(alertOf(pool, machines, now)).toEqual(problem?.kind ?? null);
   return problem && `${problem.kind}: ${problem.message}`;
 }
 
@@ -87,10 +87,8 @@ describe('a pool that cannot serve its jobs', () => {
       await world.run(20_000);
       const job = world.submit();
       await world.run(MINUTE);
-      expect([engine.instances.size, shown(world, job)]).toEqual([
-        1,
-        expect.stringMatching(/^machine: .*not stopped yet/),
-      ]);
+      expect(engine.instances.size).toBe(1);
+      expect(shown(world, job)).toEqual(expect.stringMatching(/^machine: .*not stopped yet/));
       engine.fault = () => null;
       await world.until(() => world.waiting === 0);
       expect(shown(world, job)).toBeNull();
@@ -112,10 +110,8 @@ describe('a pool that cannot serve its jobs', () => {
     world.bootMs = MINUTE;
     world.setPool({ cost: 2 }, 'dear');
     await world.run(50_000);
-    expect([[...engine.instances], shown(world, job)]).toEqual([
-      [instance],
-      expect.stringMatching(/^shortage: .*Resources$/),
-    ]);
+    expect([...engine.instances]).toEqual([instance]);
+    expect(shown(world, job)).toEqual(expect.stringMatching(/^shortage: .*Resources$/));
     await world.until(() => world.waiting === 0 && engine.instances.size === 0);
     await world.run(MINUTE);
     expect(shown(world, job)).toMatch(/Resources$/);
@@ -137,7 +133,8 @@ describe('a pool that cannot serve its jobs', () => {
     await world.run(3 * MINUTE);
     world.cut(A);
     await world.run(12 * MINUTE);
-    expect([engine.created.length, shown(world, job)]).toEqual([1, expect.stringMatching(/^shortage: /)]);
+    expect(engine.created.length).toBe(1);
+    expect(shown(world, job)).toEqual(expect.stringMatching(/^shortage: /));
     engine.lagMs = 0;
     await world.until(() => world.waiting === 0);
     expect(engine.instances.size).toBe(1);
@@ -275,7 +272,8 @@ describe('an edit', () => {
   it.each([8, 12])('replaces all machines under constant load, a few at a time: max %i', async (max) => {
     const world = new PoolWorld();
     expect(await editUnderLoad(world, { max })).toBeGreaterThanOrEqual(6);
-    expect([world.machines.filter(({ revision }) => revision === 1), world.stoppedBusy]).toEqual([[], []]);
+    expect(world.machines.filter(({ revision }) => revision === 1)).toEqual([]);
+    expect(world.stoppedBusy).toEqual([]);
   });
 
   it.each([

@@ -47,7 +47,8 @@ describe('a rejoin', () => {
   test('moves the old files, keeps the cluster key and creates a new key, which the old one signs', async () => {
     const { path, nodeId: before } = await nodeFolder();
     const { former, nodeId, aside } = await prepareRejoin(path, tokenOf());
-    expect([former, await idIn(path)]).toEqual([before, nodeId]);
+    expect(former).toEqual(before);
+    expect(await idIn(path)).toEqual(nodeId);
     expect(nodeId).not.toBe(before);
     expect((await readdir(aside)).toSorted()).toEqual(['introduction.json', 'log', 'node.key', 'state']);
     expect(await readFile(join(aside, 'log', 'content'), 'utf8')).toBe('log');
@@ -170,7 +171,8 @@ describe('a rejoin', () => {
 });
 
 test('only the former member can sign which node replaces it', async () => {
-  const [former, stranger] = [await createNodeKey(), await createNodeKey()];
+  const former = await createNodeKey();
+  const stranger = await createNodeKey();
   const successor = nodeIdOf(await createNodeKey());
   const id = nodeIdOf(former);
   const proof = await signAs(former, successionText('cluster', id, successor));

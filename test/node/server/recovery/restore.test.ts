@@ -75,7 +75,8 @@ describe('a restore', () => {
     for (const entry of log.loaded.entries)
       if (entry.kind === 'data')
         for (const { commands } of decodeEntry(entry.data).proposals) replica.system(...commands);
-    expect([levelOf(replica.state), folder.format.version]).toEqual([level, level]);
+    expect(levelOf(replica.state)).toEqual(level);
+    expect(folder.format.version).toEqual(level);
   });
 
   test('is refused for a missing file and for a folder that is not empty', async () => {

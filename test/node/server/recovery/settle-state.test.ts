@@ -46,7 +46,8 @@ const trees = new StoredTrees();
 /** A file deep in this tree is missing. */
 const DAMAGED = trees.add({ a: 'kept', 'b/c/d': 'lost' });
 const WHOLE = trees.add({ a: 'kept', 'b/c/d': 'kept' });
-const [LOST, KEPT] = [formatName(fileOf('lost')), formatName(fileOf('kept'))];
+const LOST = formatName(fileOf('lost'));
+const KEPT = formatName(fileOf('kept'));
 const LOST_INPUTS = 'its inputs were not in the restored backup';
 
 /** A replica that expects every command to succeed. */
@@ -121,7 +122,8 @@ describe('a restored state', () => {
     const cluster = new Cluster(from);
     cluster.system({ kind: 'announceNode', node: R1, addresses: [], http: null, version: '0.2.0' });
     await cluster.restore('none', { level });
-    expect([memoryRuleOf(cluster.state, 'default'), cluster.state.cluster?.memory]).toEqual([rule, stored]);
+    expect(memoryRuleOf(cluster.state, 'default')).toEqual(rule);
+    expect(cluster.state.cluster?.memory).toEqual(stored);
   });
 
   it('keeps only the names whose content is complete', async () => {
@@ -200,12 +202,14 @@ describe('a restored state', () => {
     expect([...invocations.values()]).toMatchObject([{ exitCode: 1, events: { last: 3, lost: true } }]);
     expect(pipelines.get(groupId(1))).toMatchObject({ status: 'canceled', problem: expect.stringMatching(/plan/) });
     expect([2, 3].map((n) => cluster.job(n).state)).toEqual(['cancelled', 'queued']);
-    expect([cluster.names, storageOf(cluster.state, 'default')]).toEqual([[], { files: 0, logs: 0 }]);
+    expect(cluster.names).toEqual([]);
+    expect(storageOf(cluster.state, 'default')).toEqual({ files: 0, logs: 0 });
     expect(describeSettled(settled)).toEqual([expect.stringMatching(/the logs of 1 attempt\n.*results of 1 test run/)]);
   });
 
   it('is unchanged when nothing is missing', async () => {
-    const [cluster, twin] = [withHistory(), withHistory()];
+    const cluster = withHistory();
+    const twin = withHistory();
     expect(describeSettled(await cluster.restore('none'))).toEqual([]);
     for (const table of ['contentName', 'testRun', 'invocation', 'pipeline', 'storedBytes'])
       expect([...cluster.state.tables.get(table)!.values()]).toEqual([...twin.state.tables.get(table)!.values()]);
@@ -256,7 +260,8 @@ describe('what a restored cluster shares with its original', () => {
       { sealed: 'token' },
       { sealed: 'facts' },
     ]);
-    expect([cluster.job(1).state, managersOf(cluster)]).toEqual(['queued', [R2]]);
+    expect(cluster.job(1).state).toBe('queued');
+    expect(managersOf(cluster)).toEqual([R2]);
     expect(activeBackupSchedule(cluster.state)).toMatchObject({ target: '/backups' });
   });
 

@@ -110,7 +110,8 @@ describe('Applier', () => {
     expect(second.isClosed).toBe(false);
     second.loading.resolve();
     await Promise.all(both);
-    expect([applier.applied, second.isClosed]).toEqual([3, true]);
+    expect(applier.applied).toBe(3);
+    expect(second.isClosed).toBe(true);
   });
 
   it('asks for more committed entries only after the event loop has run', async () => {
@@ -118,7 +119,8 @@ describe('Applier', () => {
     first.writing.resolve();
     applier.apply([{ kind: 'noop', index: 2, term: 1 }]);
     await turn();
-    expect([applier.applied, reported]).toEqual([2, []]);
+    expect(applier.applied).toBe(2);
+    expect(reported).toEqual([]);
     nextTurn.shift()?.();
     expect(reported).toEqual([2]);
   });
@@ -127,7 +129,8 @@ describe('Applier', () => {
     const { applier, first, reported, nextTurn } = setUp({ unwrittenBytes: 10 });
     applier.apply([{ kind: 'data', index: 2, term: 1, data: encodeEntry({ at: 1, proposals: [] }) }]);
     await turn();
-    expect([reported, nextTurn]).toEqual([[], []]);
+    expect(reported).toEqual([]);
+    expect(nextTurn).toEqual([]);
     first.writing.resolve();
     await turn();
     expect(reported).toEqual([2]);

@@ -25,16 +25,22 @@ it.each([
   ['a learner whose leader is silent', { electionElapsed: 1000 }],
 ])('%s loses the quorum after the limit, until it hears a leader', (_, state) => {
   const after = setUp();
-  expect([after(LIMITS.quorumLossMs, state), after(1000, state), after(0)]).toEqual([false, true, false]);
+  expect(after(LIMITS.quorumLossMs, state)).toBe(false);
+  expect(after(1000, state)).toBe(true);
+  expect(after(0)).toBe(false);
 });
 
 it('does not add up the times of several elections', () => {
   const after = setUp();
-  for (let n = 0; n < 5; n += 1) expect([after(3000, { leader: null }), after(1000)]).toEqual([false, false]);
+  for (let n = 0; n < 5; n += 1) {
+    expect(after(3000, { leader: null })).toBe(false);
+    expect(after(1000)).toBe(false);
+  }
   expect(after(60_000, { role: 'leader', electionElapsed: 1000 })).toBe(false);
 });
 
 it('waits longer in a cluster with slow elections', () => {
   const after = setUp({ ...DEFAULT_TIMING, electionMs: 3000 });
-  expect([after(15_000, { leader: null }), after(1000, { leader: null })]).toEqual([false, true]);
+  expect(after(15_000, { leader: null })).toBe(false);
+  expect(after(1000, { leader: null })).toBe(true);
 });

@@ -90,7 +90,8 @@ describe('a replica that starts again', () => {
     const log = await openLogStore(join(again.path, 'log'));
     const read = log.loaded.entries.length;
     const opened = await openIn(again, log, 60_000);
-    expect([read, log.loaded.entries.length]).toEqual([1, 0]);
+    expect(read).toBe(1);
+    expect(log.loaded.entries.length).toBe(0);
     expect(opened.consensus.firstIndex).toBe(1);
   });
 });

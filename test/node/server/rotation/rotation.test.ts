@@ -155,7 +155,8 @@ describe('a rotation of the cluster key', () => {
     const [signer = ''] = signingKeys.keys();
     const { clusterKey } = await members.rotate();
     await expectRotated(members);
-    expect([signingKeys.has(signer), joinTokens.size]).toEqual([false, 0]);
+    expect(signingKeys.has(signer)).toBe(false);
+    expect(joinTokens.size).toBe(0);
     expect(JSON.stringify(members.proposed)).not.toContain(Buffer.from(clusterKey).toString('base64url'));
   });
 
@@ -186,7 +187,8 @@ describe('a rotation of the cluster key', () => {
     members.down.clear();
     await members.review();
     await expectRotated(members);
-    expect([members.warning, members.log.local(JOIN)]).toEqual([null, [{ ok: true }]]);
+    expect(members.warning).toBeNull();
+    expect(members.log.local(JOIN)).toEqual([{ ok: true }]);
   });
 
   it('begins again with another key when a member is removed, which may have received the first', async () => {
@@ -244,12 +246,14 @@ describe('the old key', () => {
     const before = members.run(1);
     const keys = await members.rotate();
     const after = members.run(2);
-    const [tokens, forged] = [new JobTokens(keys), new JobTokens(OLD)];
+    const tokens = new JobTokens(keys);
+    const forged = new JobTokens(OLD);
     const attempts = [1, 2].map((n) => ({ id: jobId(n), attempt: 1 }));
     expect(attempts.map((one) => tokens.parse(forged.format(one)))).toEqual([attempts[0], null]);
     expect(attempts.map((one) => tokens.parse(tokens.format(one)))).toEqual(attempts);
 
-    const [macs, oldMacs] = [new FileMacs(keys), new FileMacs(OLD)];
+    const macs = new FileMacs(keys);
+    const oldMacs = new FileMacs(OLD);
     const tree = { root: 'root', bytes: 1 };
     const isSealed = (job: LiveJob) =>
       macs.isSealed(job, 'outputs', { ...tree, seal: oldMacs.seal(job, 'outputs', tree) });
@@ -260,7 +264,8 @@ describe('the old key', () => {
 
     members.log.state.machines.set('old', { requestedAt: before.current.assignedAt } as Machine);
     members.log.state.machines.set('new', { requestedAt: after.current.assignedAt } as Machine);
-    const [machines, oldMachines] = [new MachineTokens(keys), new MachineTokens(OLD)];
+    const machines = new MachineTokens(keys);
+    const oldMachines = new MachineTokens(OLD);
     expect(['old', 'new'].map((name) => machines.parse(oldMachines.format(name)))).toEqual(['old', null]);
     // An engine may refuse a repeated request that differs.
     expect(machines.format('old')).toBe(oldMachines.format('old'));
@@ -322,6 +327,7 @@ describe('the keys of a backup', () => {
     await members.folder(A).writeSecret('cluster.key', Buffer.alloc(32, 2).toString('base64url'));
     await addRestoredKeys(members.folder(A), new SecretSealer(OLD).exportKeys());
     const keys = await members.review();
-    expect([keys.otherKeys, members.readable(keys)]).toEqual([[], ALL]);
+    expect(keys.otherKeys).toEqual([]);
+    expect(members.readable(keys)).toEqual(ALL);
   });
 });

@@ -85,7 +85,8 @@ describe('a damaged write-ahead log', () => {
       const store = await openLogStore(folder);
       await store.close();
       const { hardState } = store.loaded;
-      expect([hardState.term, hardState.vote]).toEqual([newest.hardState.term, newest.hardState.vote]);
+      expect(hardState.term).toEqual(newest.hardState.term);
+      expect(hardState.vote).toEqual(newest.hardState.vote);
       const found = states.findLastIndex((state) => equal(state, store.loaded));
       expect(found).not.toBe(-1);
       return found;

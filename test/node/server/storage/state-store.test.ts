@@ -122,7 +122,8 @@ describe('records', () => {
     const last = store.write([jobRecord(A, 'succeeded', 3)], 3);
     vi.advanceTimersByTime(50);
     await last;
-    expect([writes, store.applied]).toEqual([2, 3]);
+    expect(writes).toBe(2);
+    expect(store.applied).toBe(3);
     await store.close();
   });
 
@@ -138,7 +139,8 @@ describe('records', () => {
       else vi.advanceTimersByTime(50);
     }
     expect(await Promise.all(counts)).toEqual([10, 10, 10, 10, 10]);
-    expect([writes, store.applied]).toEqual([2, 10]);
+    expect(writes).toBe(2);
+    expect(store.applied).toBe(10);
     await store.close();
   });
 

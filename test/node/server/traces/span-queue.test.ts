@@ -42,7 +42,9 @@ it('sends a full batch at once, the rest after the delay, and then has no timer'
   await pass(0);
   expect(batches).toEqual(['ab']);
   await pass(5000);
-  expect([batches, await counts(), vi.getTimerCount()]).toEqual([['ab', 'c'], [3, 0], 0]);
+  expect(batches).toEqual(['ab', 'c']);
+  expect(await counts()).toEqual([3, 0]);
+  expect(vi.getTimerCount()).toBe(0);
 });
 
 it('keeps what fits while the collector is down, and warns until it is back', async () => {
@@ -51,13 +53,12 @@ it('keeps what fits while the collector is down, and warns until it is back', as
   await pass(0);
   add('cde');
   await pass(8999);
-  expect([batches, warned]).toEqual([['ab'], ['it is down; spans are kept and sent again']]);
+  expect(batches).toEqual(['ab']);
+  expect(warned).toEqual(['it is down; spans are kept and sent again']);
   await pass(1);
   await pass(5000);
-  expect([batches, await counts()]).toEqual([
-    ['ab', 'ab', 'c'],
-    [3, 2],
-  ]);
+  expect(batches).toEqual(['ab', 'ab', 'c']);
+  expect(await counts()).toEqual([3, 2]);
   expect(warned.at(-1)).toMatch(/queue was full/);
   add('fg');
   await pass(0);
@@ -73,10 +74,8 @@ it('drops and counts what the collector refuses', async () => {
   await pass(0);
   add('cd');
   await pass(0);
-  expect([batches, await counts()]).toEqual([
-    ['ab', 'cd'],
-    [1, 3],
-  ]);
+  expect(batches).toEqual(['ab', 'cd']);
+  expect(await counts()).toEqual([1, 3]);
   expect(warned).toEqual(['401, so spans are dropped', 'the collector rejects some spans']);
 });
 
@@ -98,14 +97,16 @@ it('does not use its closed link for spans that arrive after it has stopped', as
   await queue.stop();
   add('a');
   await pass(0);
-  expect([batches, await counts()]).toEqual([[], [0, 1]]);
+  expect(batches).toEqual([]);
+  expect(await counts()).toEqual([0, 1]);
 });
 
 it('limits batches and the queue by their size too', async () => {
   const { add, batches, counts } = setUp([DOWN], { batchSpans: 100, queueSpans: 100 });
   add('abc', 'x'.repeat(CHARACTERS_MAX.queue / 2));
   await pass(0);
-  expect([batches, await counts()]).toEqual([['a'], [0, 1]]);
+  expect(batches).toEqual(['a']);
+  expect(await counts()).toEqual([0, 1]);
 });
 
 it.each([
@@ -119,7 +120,8 @@ it.each([
   await pass(0);
   await pass(2000);
   await stopped;
-  expect([batches, vi.getTimerCount()]).toEqual([['a'], 0]);
+  expect(batches).toEqual(['a']);
+  expect(vi.getTimerCount()).toBe(0);
 });
 
 it.each([
@@ -137,5 +139,6 @@ it.each([
   await pass(0);
   await pass(2000);
   await stopped;
-  expect([batches.length, vi.getTimerCount()]).toEqual([2, 0]);
+  expect(batches.length).toBe(2);
+  expect(vi.getTimerCount()).toBe(0);
 });

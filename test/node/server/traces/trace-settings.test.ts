@@ -24,7 +24,8 @@ it('adds the path only to the endpoint of all signals, and prefers the variables
     OTEL_EXPORTER_OTLP_HEADERS: 'other=1',
     OTEL_EXPORTER_OTLP_TRACES_HEADERS: 'Key = a%2Cb==, c=',
   });
-  expect([collector.url.href, collector.headers]).toEqual(['https://traces.example/', { key: 'a,b==', c: '' }]);
+  expect(collector.url.href).toBe('https://traces.example/');
+  expect(collector.headers).toEqual({ key: 'a,b==', c: '' });
 });
 
 it('prefers the name of the service to that among the attributes', () => {

@@ -166,7 +166,8 @@ describe('the gateway', () => {
 
   it('sends a job, its token and its own secrets only to its worker, and then its changes in order', async () => {
     const { join, place, propose, jobTokens } = setUp();
-    const [first, second] = [await join(1), await join(2)];
+    const first = await join(1);
+    const second = await join(2);
     for (const name of ['KEY', 'OTHER'])
       propose(LOCAL, [{ kind: 'setSecret', project: 'default', name, sealed: name }]);
     place(1, first.id, { secrets: ['KEY'] });
@@ -206,7 +207,8 @@ describe('the gateway', () => {
 
   it('writes nothing for reports on the jobs of another worker, also with its incarnation', async () => {
     const { join, place, propose, cluster, registry } = setUp();
-    const [owner, liar] = [await join(1), await join(2)];
+    const owner = await join(1);
+    const liar = await join(2);
     place(1, owner.id);
     propose(LOCAL, [submit(2)]);
     propose(SYSTEM, [assignSuccessor(2, 1, 1, owner.id)]);
@@ -227,7 +229,8 @@ describe('the gateway', () => {
 
   it('does not apply reports to the attempt that another worker has got while they were proposed', async () => {
     const { join, place, propose, cluster, replica } = setUp();
-    const [first, second] = [await join(1), await join(2)];
+    const first = await join(1);
+    const second = await join(2);
     place(1, first.id);
     for (const n of [2, 3]) {
       propose(LOCAL, [submit(n)]);
@@ -299,7 +302,8 @@ describe('the gateway', () => {
     const { id, token, connection } = await join(1);
     place(1, id);
     await connection.call(core.leave, {});
-    expect([cluster.job(1).state, await connection.closed]).toMatchObject(['queued', { code: 'unauthenticated' }]);
+    expect(cluster.job(1).state).toBe('queued');
+    expect(await connection.closed).toMatchObject({ code: 'unauthenticated' });
     const upgrade = () => Promise.reject(new Error('it was admitted'));
     await expect(gateway.accept(token, upgrade)).rejects.toMatchObject({ code: 'unauthenticated' });
   });
@@ -309,7 +313,8 @@ describe('the gateway', () => {
     const { connection } = await connect(1);
     await connection.call(core.hello, HELLO);
     await connection.call(core.leave, {});
-    expect([cluster.state.workerCredentials.size, cluster.state.tokens.get(POOL)?.workers?.present]).toEqual([0, 0]);
+    expect(cluster.state.workerCredentials.size).toBe(0);
+    expect(cluster.state.tokens.get(POOL)?.workers?.present).toBe(0);
   });
 
   it('ends the sessions of a pool whose token is revoked', async () => {

@@ -27,7 +27,9 @@ describe('the admission of sessions', () => {
       for (const worker of waiting) if (worker.at !== null && worker.at <= clock.now) worker.at = connect(worker.id);
       admitted.push(waiting.filter(({ at }) => at === null).length);
     }
-    expect([admitted[0], admitted[10], admitted.at(-1)]).toEqual([100, 300, 1000]);
+    expect(admitted[0]).toBe(100);
+    expect(admitted[10]).toBe(300);
+    expect(admitted.at(-1)).toBe(1000);
   });
 
   it('does not let one worker use up the admissions of the others', () => {

@@ -45,7 +45,9 @@ function setUp(located: (string | null)[], searchMs = 60_000) {
   const locator = { locate: async () => (located.shift() ?? null) as NodeId | null };
   const member = (self: string) =>
     new WorkerAttempts(testMember({ self: self as NodeId, network }), locator, { searchMs });
-  const [a, b, c] = [member('a'), member('b'), member('c')] as const;
+  const a = member('a');
+  const b = member('b');
+  const c = member('c');
   const members: Record<string, WorkerAttempts> = { a, b, c };
   b.connectSessions({ sessionOf: () => ({ connection, version: '0.3.0' }) as unknown as WorkerSession });
   return { a, b, opened };

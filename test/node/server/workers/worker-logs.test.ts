@@ -178,7 +178,9 @@ describe('the log of a job on a worker', () => {
     const { index } = replica;
     await end();
     expect(await done).toEqual({ stdout: '', stderr: '' });
-    expect([calls, existsSync(logs.folder), replica.index]).toEqual([[], false, index + 1]);
+    expect(calls).toEqual([]);
+    expect(existsSync(logs.folder)).toBe(false);
+    expect(replica.index).toEqual(index + 1);
     expect(replica.job(1).past).toMatchObject([{ silent: true }]);
   });
 
@@ -285,7 +287,8 @@ describe('a member', () => {
       { job: jobId(3), attempt: 1 },
     ];
     const receipts = await append(others.map((key) => ({ ...key, from: NOTHING, pieces, readableAt: NOTHING })));
-    expect([receipts, existsSync(logs.folder)]).toEqual([others.map(() => ({ kind: 'stale' })), false]);
+    expect(receipts).toEqual(others.map(() => ({ kind: 'stale' })));
+    expect(existsSync(logs.folder)).toBe(false);
     const afterGap = await append([{ ...KEY, from: { stdout: 1, stderr: 0 }, pieces }]);
     expect(afterGap).toEqual([{ kind: 'held', sizes: NOTHING, full: [] }]);
   });

@@ -163,7 +163,8 @@ describe('RunnerHost', () => {
     await host.start();
     emit({ kind: 'offers', isolations: ['process', 'image'], missing: {} });
     await expect.poll(() => host.isRegistered).toBe(true);
-    expect([host.isProbing, offered()]).toEqual([true, { 'isolation.process': 'yes' }]);
+    expect(host.isProbing).toBe(true);
+    expect(offered()).toEqual({ 'isolation.process': 'yes' });
     trial.resolve();
     await expect.poll(offered).toMatchObject({ 'isolation.image': 'yes' });
     await expect.poll(() => host.isProbing).toBe(false);
@@ -188,7 +189,8 @@ describe('RunnerHost', () => {
     await amountsAfter(1000);
     hold('a');
     hold('a', 'b');
-    expect([await amountsAfter(50), await amountsAfter(1000)]).toEqual([[1000], [2000]]);
+    expect(await amountsAfter(50)).toEqual([1000]);
+    expect(await amountsAfter(1000)).toEqual([2000]);
 
     const paused = { ...state.runners.get(SELF)!, paused: { since: 0, reason: 'no processes' } };
     const pause = vi.spyOn(state.runners, 'get').mockReturnValue(paused);
@@ -329,7 +331,8 @@ describe('RunnerHost', () => {
     await host.start();
     emit(running);
     await expect.poll(() => host.isRegistered).toBe(true);
-    expect([apply(), asked]).toEqual([[0, 'running', 'assigned'], []]);
+    expect(apply()).toEqual([0, 'running', 'assigned']);
+    expect(asked).toEqual([]);
     runner.level = 2;
     emit({ kind: 'offers', isolations: ['process'], missing: {} });
     await expect.poll(apply).toEqual([1000, 'running', 'assigned']);
@@ -381,7 +384,8 @@ describe('RunnerHost', () => {
     kept.resolve();
     await expect.poll(() => proposed.map(({ kind }) => kind)).toEqual(['registerRunner', 'ended']);
     for (const command of proposed) cluster.system(command);
-    expect([cluster.job(1).state, asked]).toEqual(['succeeded', []]);
+    expect(cluster.job(1).state).toBe('succeeded');
+    expect(asked).toEqual([]);
   });
 
   it.each([
@@ -425,7 +429,9 @@ describe('RunnerHost', () => {
       await expect.poll(() => proposed.filter(({ kind }) => kind === 'ended')).toHaveLength(1);
       for (const command of proposed.splice(0)) cluster.system(command);
     }
-    expect([stored, cluster.job(1).state, cluster.job(1).past.length]).toEqual([1, 'queued', 1]);
+    expect(stored).toBe(1);
+    expect(cluster.job(1).state).toBe('queued');
+    expect(cluster.job(1).past.length).toBe(1);
   });
 
   it('registers its runner again once a machine that could not start jobs starts a program', async () => {
@@ -495,7 +501,12 @@ describe('RunnerHost', () => {
     const cluster = TestReplica.founded();
     const placement = { runner: SELF, incarnation: 'i1' as Incarnation };
     cluster.system(register(SELF, placement.incarnation, amounts({ cpuMilli: 8000 })));
-    const [kept, lost, retriedHere, cancelled, finished, added] = [1, 2, 3, 4, 5, 6];
+    const kept = 1;
+    const lost = 2;
+    const retriedHere = 3;
+    const cancelled = 4;
+    const finished = 5;
+    const added = 6;
     cluster.local(...[kept, lost, retriedHere, cancelled, finished].map((n) => submit(n, { placement })));
     const { host, asked, emit } = setUp([SELF], [], { state: cluster.state });
     await host.start();
@@ -624,7 +635,8 @@ describe('RunnerHost of a machine that goes away', () => {
     host.changed(late);
     await ending;
     expect(asked.filter((text) => text.startsWith('start'))).toEqual([`start ${jobId(1)}`]);
-    expect([cluster.job(1).state, cluster.job(2).state]).toEqual(['lost', 'queued']);
+    expect(cluster.job(1).state).toBe('lost');
+    expect(cluster.job(2).state).toBe('queued');
   });
 
   it('ends its jobs without a leader, and waits for one only for a limited time', async () => {
@@ -644,7 +656,8 @@ describe('RunnerHost of a machine that goes away', () => {
     await vi.advanceTimersByTimeAsync(LIMITS.stopReportMs - 100);
     expect(seen).toEqual(['closed']);
     await vi.advanceTimersByTimeAsync(200);
-    expect([seen, cluster.job(1).state]).toEqual([['closed', 'done'], 'assigned']);
+    expect(seen).toEqual(['closed', 'done']);
+    expect(cluster.job(1).state).toBe('assigned');
   });
 
   it('registers the time after which it is lost as soon as the level allows it', async () => {

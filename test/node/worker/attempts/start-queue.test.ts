@@ -143,7 +143,8 @@ describe('StartQueue', () => {
     bed.apply(assignSuccessor(3, 1), assignSuccessor(4, 3));
     await vi.advanceTimersByTimeAsync(PATIENCE_MS + 10);
     expect(bed.proposed.map((command) => command.kind === 'handBack' && command.job)).toEqual([jobId(4), jobId(3)]);
-    expect([bed.replica.job(3).state, bed.replica.job(4).state]).toEqual(['queued', 'queued']);
+    expect(bed.replica.job(3).state).toBe('queued');
+    expect(bed.replica.job(4).state).toBe('queued');
     expect(bed.successions.ended(attempt(1))).toBe('free');
     expect(bed.begun).toEqual([]);
   });
@@ -228,7 +229,9 @@ describe('successors that wait in the runner process', () => {
     bed.apply(ended(1, 1));
     bed.apply(ended(3, 1));
     await vi.advanceTimersByTimeAsync(10 * PATIENCE_MS);
-    expect([bed.begun, bed.asked, bed.proposed]).toEqual([[], [], []]);
+    expect(bed.begun).toEqual([]);
+    expect(bed.asked).toEqual([]);
+    expect(bed.proposed).toEqual([]);
   });
 
   it('are started by the node if their predecessor ends without a process', () => {
@@ -261,7 +264,8 @@ describe('successors that wait in the runner process', () => {
     bed.successions.ended(attempt(1));
     bed.successions.withdrawn(attempt(3));
     await vi.advanceTimersByTimeAsync(0);
-    expect([bed.begun, bed.proposed]).toEqual([[jobId(3)], []]);
+    expect(bed.begun).toEqual([jobId(3)]);
+    expect(bed.proposed).toEqual([]);
   });
 
   it('are started if the runner process leaves that to the node, unless they were cancelled', () => {
@@ -283,6 +287,7 @@ describe('successors that wait in the runner process', () => {
 
   it('are withdrawn, not handed back, when the state was replaced', () => {
     bed.successions.found(bed.live(4), 'notHeld');
-    expect([bed.asked, bed.proposed]).toEqual([[withdraw(4)], []]);
+    expect(bed.asked).toEqual([withdraw(4)]);
+    expect(bed.proposed).toEqual([]);
   });
 });

@@ -202,14 +202,16 @@ describe('an attempt', () => {
     replica.local({ kind: 'deleteSecret', project: 'default', name: 'TOKEN' });
     starter.connected([{ job: job.id, attempt: 1 }]);
     starter.begin(job);
-    expect([started, failed]).toEqual([[], []]);
+    expect(started).toEqual([]);
+    expect(failed).toEqual([]);
   });
 
   it('that the runner holds is neither started again nor refused', () => {
     const { starter, job, started, failed } = setUp({});
     starter.connected([{ job: job.id, attempt: 1 }]);
     starter.begin(job);
-    expect([started, failed]).toEqual([[], []]);
+    expect(started).toEqual([]);
+    expect(failed).toEqual([]);
   });
 
   it('with inputs is passed to the runner once they are prepared', async () => {
@@ -235,7 +237,9 @@ describe('an attempt', () => {
     starter.begin(job);
     pulled.resolve({ kind: 'failed', end: FAILED });
     await settle(READY);
-    expect([started, discarded, stopped]).toEqual([[], ['/staging/x'], ['images']]);
+    expect(started).toEqual([]);
+    expect(discarded).toEqual(['/staging/x']);
+    expect(stopped).toEqual(['images']);
     expect(failed).toMatchObject([{ job: job.id, startedAt: null, end: FAILED }]);
   });
 
@@ -250,7 +254,8 @@ describe('an attempt', () => {
     expect(prepares()).toBe(1);
     await settle(READY);
     starter.begin(job);
-    expect([prepares(), started.length]).toEqual([1, 1]);
+    expect(prepares()).toBe(1);
+    expect(started.length).toBe(1);
   });
 
   it.each<[string, (parts: ReturnType<typeof setUp>) => void]>([

@@ -78,7 +78,8 @@ async function expectCopy(session: ExecSession): Promise<void> {
   const received: Uint8Array[] = [];
   let next = await session.output.next();
   for (; !next.done; next = await session.output.next()) received.push(next.value.data);
-  expect([Buffer.concat(received).equals(sent), next.value]).toEqual([true, EXIT]);
+  expect(Buffer.concat(received).equals(sent)).toBe(true);
+  expect(next.value).toEqual(EXIT);
 }
 
 function fakeTimers(...toFake: ('setTimeout' | 'clearTimeout' | 'setInterval' | 'clearInterval')[]): void {

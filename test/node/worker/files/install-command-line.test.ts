@@ -9,7 +9,8 @@ import { makeTempFolder } from '../../../support/temp-folder.ts';
 it('installs only the program of a checkout, in place of an earlier one, and it runs anywhere', async () => {
   const temp = await makeTempFolder('install');
   onTestFinished(() => temp.remove());
-  const [folder, moved] = [join(temp.path, 'first'), join(temp.path, 'with a space')];
+  const folder = join(temp.path, 'first');
+  const moved = join(temp.path, 'with a space');
   await mkdir(join(folder, 'quorate/earlier'), { recursive: true });
   await installCommandLine(folder);
   expect(await readdir(temp.path)).toEqual(['first']);

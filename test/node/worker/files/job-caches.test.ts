@@ -27,7 +27,8 @@ describe('the caches of jobs', () => {
     const { caches, core, names, makeWork, folder } = await openCaches();
     const key = 'größe: 1:2 "x"';
     const job = jobWith([{ key, path: './deep/[deps]/', ttl: '2d' }]);
-    const [first, second] = [await makeWork('first'), await makeWork('second')];
+    const first = await makeWork('first');
+    const second = await makeWork('second');
     await caches.restore(job, first, never);
     expect(await readdir(first)).toEqual([]);
     const cached = join(first, 'deep/[deps]');
@@ -74,7 +75,8 @@ describe('the caches of jobs', () => {
       for (const name of files) await writeFile(join(work, 'deps', name), name);
       return caches.store(job, work, 'succeeded');
     };
-    const [stored, { putMany }] = [[] as string[], blobs];
+    const stored = [] as string[];
+    const { putMany } = blobs;
     blobs.putMany = (some, options) => {
       for (const { kind, bytes } of some) if (kind === 'file') stored.push(Buffer.from(bytes).toString());
       return putMany(some, options);
@@ -119,7 +121,8 @@ describe('the caches of jobs', () => {
     await writeFile(join(first, 'deps/a'), 'a');
     await caches.store(jobWith([{ key: 'deps-1', path: 'deps' }]), first, 'succeeded');
     const wanted = [{ key: 'deps-2', path: 'deps', fallback: ['x', 'deps-'] }];
-    const [same, other] = [await makeWork('same'), await makeWork('other')];
+    const same = await makeWork('same');
+    const other = await makeWork('other');
     await caches.restore(jobWith(wanted), same, never);
     await caches.restore(jobWith(wanted, 'another'), other, never);
     for (const key of ['deps-2 (protected)', 'deps-2-protected (server)'])
@@ -129,7 +132,8 @@ describe('the caches of jobs', () => {
     await writeFile(join(main, 'deps/a'), 'a');
     await caches.store(jobWith([{ key: 'main (protected)', path: 'deps' }]), main, 'succeeded');
     await caches.restore(jobWith([{ key: 'branch', path: 'deps', fallback: ['main'] }]), other, never);
-    expect([await readdir(same), await readdir(other)]).toEqual([['deps'], []]);
+    expect(await readdir(same)).toEqual(['deps']);
+    expect(await readdir(other)).toEqual([]);
   });
 
   it.each([
@@ -228,7 +232,8 @@ describe('a job runs without a cache', () => {
   ])('%s, and leaves nothing of it', async (_what, kind) => {
     const { caches, core, fake, folder, forgetFolders, makeWork, logged } = await openCaches();
     const job = jobWith([{ key: 'k', path: 'deep/deps' }]);
-    const [first, next] = [await makeWork('first'), await makeWork('next')];
+    const first = await makeWork('first');
+    const next = await makeWork('next');
     await mkdir(join(first, 'deep/deps'), { recursive: true });
     await writeFile(join(first, 'deep/deps/a'), 'cached');
     await caches.store(job, first, 'succeeded');
@@ -316,16 +321,19 @@ describe('resident caches', () => {
 
   it('are not replaced by the folder of a job that had nothing to do', async () => {
     const { begin } = await openMachine();
-    const [busy, idle] = [await begin(), await begin()];
+    const busy = await begin();
+    const idle = await begin();
     await writeFile(join(busy.deps, 'a'), 'x'.repeat(100));
     await Promise.all([busy.end(), idle.end({ b: 1 })]);
-    expect([(await begin()).files, (await begin()).files]).toEqual([['a'], ['a']]);
+    expect((await begin()).files).toEqual(['a']);
+    expect((await begin()).files).toEqual(['a']);
   });
 
   it('end with the stored cache', async () => {
     const { begin, core } = await openMachine();
     await (await begin()).end({ a: 100 });
-    const [running, slow] = [await begin(), await begin()];
+    const running = await begin();
+    const slow = await begin();
     const deleted = [{ space: CACHE_SPACE, project: 'web', name: 'k' }];
     core.replica.system({ kind: 'changeNames', set: [], deleted, owner: null });
     await running.end();
@@ -341,7 +349,8 @@ describe('resident caches', () => {
     const inSandbox = () => begin('web', caches, { isolation: 'sandbox' });
     await (await inSandbox()).end({ a: 100 });
     await (await inSandbox()).end({ b: 1 });
-    expect([(await begin('web', caches, other)).files, (await inSandbox()).files]).toEqual([['a'], ['a', 'b']]);
+    expect((await begin('web', caches, other)).files).toEqual(['a']);
+    expect((await inSandbox()).files).toEqual(['a', 'b']);
   });
 
   it('are copied if other processes could still change them, or if they cannot be measured', async () => {
@@ -367,7 +376,8 @@ describe('resident caches', () => {
   it('are neither links, nor behind links, nor too large', async () => {
     const { begin, kept } = await openMachine();
     await (await begin()).end({ a: 100 });
-    const [large, linked] = [await begin(), await begin()];
+    const large = await begin();
+    const linked = await begin();
     await rm(linked.deps, { recursive: true });
     await symlink(large.deps, linked.deps);
     await linked.end();

@@ -30,7 +30,9 @@ describe('the command line for jobs', () => {
   it('is left out if it cannot be installed, and tried again for the next job', async () => {
     const { commandLine, install, warnings, folder } = await setUp();
     install.mockRejectedValueOnce(new Error('the disk is full'));
-    expect([await commandLine.prepare(), warnings.list()]).toMatchObject([null, [{ code: 'commandLineMissing' }]]);
-    expect([await commandLine.prepare(), warnings.list()]).toEqual([folder, []]);
+    expect(await commandLine.prepare()).toBeNull();
+    expect(warnings.list()).toMatchObject([{ code: 'commandLineMissing' }]);
+    expect(await commandLine.prepare()).toEqual(folder);
+    expect(warnings.list()).toEqual([]);
   });
 });

@@ -290,7 +290,8 @@ describe('the outputs of an attempt', () => {
   });
 
   it('are stored once the disk has room again, and are not read before', async () => {
-    let [checks, tries] = [0, 0];
+    let checks = 0;
+    let tries = 0;
     const files = await open({
       trees: {
         keep: async () => ((tries += 1) === 1 ? isFull() : LEFT),
@@ -298,7 +299,8 @@ describe('the outputs of an attempt', () => {
       },
     });
     expect(await endOf(files, ending())).toEqual({ ...ending(), outputs: LEFT });
-    expect([tries, checks]).toEqual([2, 10]);
+    expect(tries).toBe(2);
+    expect(checks).toBe(10);
   });
 
   it('are not retried for a cancelled job', async () => {
@@ -316,7 +318,8 @@ describe('the outputs of an attempt', () => {
         checkDisk: async () => ((disk.checks += 1), disk.isFull ? isFull() : 0),
       },
     });
-    expect([await files.canStore(), disk.checks]).toEqual([true, 1]);
+    expect(await files.canStore()).toBe(true);
+    expect(disk.checks).toBe(1);
     await endOf(files, ending());
     expect(await files.canStore()).toBe(false);
     disk.isFull = false;

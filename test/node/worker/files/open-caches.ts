@@ -50,7 +50,8 @@ export async function openCaches(role: 'member' | 'worker' = 'member', hasPlainU
   core.replica.system({ kind: 'raiseLevel', level: 2 });
   const lines: string[] = [];
   const logger = pino({ level: 'debug' }, { write: (line: string) => lines.push(line) });
-  const [kept, room] = [await tempFolder(), { free: 1e12, total: 1e12 }];
+  const kept = await tempFolder();
+  const room = { free: 1e12, total: 1e12 };
   const start = async (boot = 'first') => {
     const folders = await CacheFolders.open({ room: () => room, removeFolder, logger, boot }, kept);
     const dependencies = { trees, blobs: fake, names: cacheNamesIn(core.state, logger), folders, removeFolder, logger };

@@ -37,7 +37,8 @@ async function setUp(layers: 'forSystem' | 'forFuse' = 'forSystem', name = 'imag
     mkdirSync(join(folder, 'usual/overlay'), { recursive: true });
     writeFileSync(join(folder, 'usual/overlay/.has-mount-program'), 'true');
   }
-  const [registries, storage] = [join(folder, 'registries.conf'), join(folder, 'storage.conf')];
+  const registries = join(folder, 'registries.conf');
+  const storage = join(folder, 'storage.conf');
   writeFileSync(registries, '[[registry]]\nlocation = "127.0.0.1"\ninsecure = true\n');
   writeFileSync(
     storage,
@@ -183,7 +184,8 @@ describe('podman', needs('containers'), () => {
     expect(readdirSync(paths[0])).toEqual(expect.arrayContaining(['a', 'b']));
     await expect(unpacked.folderOf('nothing')).rejects.toThrow();
     await unpacked.remove(id);
-    expect([readdirSync(join(images, 'unpacked')), readdirSync(join(images, 'tmp'))]).toEqual([[], []]);
+    expect(readdirSync(join(images, 'unpacked'))).toEqual([]);
+    expect(readdirSync(join(images, 'tmp'))).toEqual([]);
   });
 
   it('uses images that were built on the machine, and never removes them', async () => {

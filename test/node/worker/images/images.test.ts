@@ -158,7 +158,8 @@ describe('the images of jobs', () => {
     await prepare({ image: 'app' });
     const { length } = engine.inspected;
     expect(await prepare({ image: 'app' })).toMatchObject({ kind: 'ready' });
-    expect([engine.pulls.length, engine.inspected.length]).toEqual([2, length]);
+    expect(engine.pulls.length).toBe(2);
+    expect(engine.inspected.length).toEqual(length);
   });
 
   it.each<[Partial<JobSpec>, string, object]>([
@@ -291,7 +292,8 @@ describe('the images of jobs', () => {
     const { engine, images, jobWith } = setUp();
     const ready = Promise.withResolvers<void>();
     engine.ready = ready.promise;
-    const [first, second] = [jobWith({ image: 'app' }), jobWith({ image: 'app' })];
+    const first = jobWith({ image: 'app' });
+    const second = jobWith({ image: 'app' });
     const both = [images.prepare(first), images.prepare(second)];
     await expect.poll(() => engine.pulls).toEqual(['app']);
     images.stop({ job: first.id, attempt: 1 });

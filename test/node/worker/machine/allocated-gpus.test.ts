@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 import { allocatedGpus, sharedGpus } from '../../../../node/worker/machine/allocated-gpus.ts';
 
-const [CUDA, ROCR, NVIDIA] = ['CUDA_VISIBLE_DEVICES', 'ROCR_VISIBLE_DEVICES', 'NVIDIA_VISIBLE_DEVICES'] as const;
+const CUDA = 'CUDA_VISIBLE_DEVICES';
+const ROCR = 'ROCR_VISIBLE_DEVICES';
+const NVIDIA = 'NVIDIA_VISIBLE_DEVICES';
 const TWO = { gpu: 2, devices: [] };
 
 it.each([
@@ -17,7 +19,9 @@ it.each([
 ])('divides %j by %s into %j, and %j for containers', (variables, name, ids, names) => {
   const { gpu, gpus, gpuVariables } = allocatedGpus(variables, TWO, 'pool');
   expect(gpus?.map(({ env }) => env)).toEqual(ids.map((id) => ({ [name]: id })));
-  expect([gpu, gpus?.map(({ cdi }) => cdi), gpuVariables?.[name]]).toEqual([ids.length, names, '-1']);
+  expect(gpu).toEqual(ids.length);
+  expect(gpus?.map(({ cdi }) => cdi)).toEqual(names);
+  expect(gpuVariables?.[name]).toBe('-1');
 });
 
 it('lets jobs share an allocation that is not divided', () => {

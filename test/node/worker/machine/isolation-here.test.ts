@@ -34,7 +34,8 @@ it('determines whether a machine can run jobs with the default isolation', () =>
   expect(findObstacle(sandboxes, { ...runner, isolations: ['process', 'sandbox'] })).toBe(null);
   const earlier = { ...runner, level: 1 };
   const processes = { isolations: ['process', 'sandbox'], jobUser: null } as const;
-  expect([findObstacle(processes, runner), findObstacle(processes, earlier)]).toEqual([null, null]);
+  expect(findObstacle(processes, runner)).toBeNull();
+  expect(findObstacle(processes, earlier)).toBeNull();
   expect(findObstacle(sandboxes, earlier)).toMatchObject({ kind: 'outdated' });
   expect(findObstacle({ ...processes, jobUser: 'ci' }, earlier)).toMatchObject({ kind: 'outdated' });
 });

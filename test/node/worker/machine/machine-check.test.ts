@@ -65,8 +65,10 @@ describe('the check of a machine that could not start a job', () => {
     expect(asked.length).toBeLessThan(30);
     const [first, second] = asked as [Assignment, Assignment];
     expect(first.job).not.toBe(second.job);
-    expect([check.handles(endOf(first, UNABLE)), resumed]).toEqual([true, []]);
-    expect([check.handles(endOf(second, ending())), resumed]).toEqual([true, [I1]]);
+    expect(check.handles(endOf(first, UNABLE))).toBe(true);
+    expect(resumed).toEqual([]);
+    expect(check.handles(endOf(second, ending()))).toBe(true);
+    expect(resumed).toEqual([I1]);
     setPaused(false);
     const { length } = asked;
     await vi.advanceTimersByTimeAsync(LONG_MS);
@@ -86,6 +88,7 @@ describe('the check of a machine that could not start a job', () => {
 
   it('ignores the events of jobs', () => {
     const { check, resumed } = setUp();
-    expect([check.handles(endOf({ job: jobId(1), attempt: 1 }, ending())), resumed]).toEqual([false, []]);
+    expect(check.handles(endOf({ job: jobId(1), attempt: 1 }, ending()))).toBe(false);
+    expect(resumed).toEqual([]);
   });
 });

@@ -34,9 +34,11 @@ it('offers images only while their engine works, and tries it again', async () =
   expect(offer.review(ALL, LATEST_LEVEL)).toMatchObject({ isolations: ['process', 'sandbox'], missing: {} });
   await vi.advanceTimersByTimeAsync(0);
   const detail = '--isolation image is not offered: images cannot be stored: no daemon';
-  expect([offered, warnings.list()]).toEqual([[false], [{ code: 'isolationMissing', detail }]]);
+  expect(offered).toEqual([false]);
+  expect(warnings.list()).toEqual([{ code: 'isolationMissing', detail }]);
   await vi.advanceTimersByTimeAsync(LONG_MS);
-  expect([offered, warnings.list()]).toEqual([[false, true], []]);
+  expect(offered).toEqual([false, true]);
+  expect(warnings.list()).toEqual([]);
   tryEngine.mockRejectedValue(new Error('no daemon'));
   engine.doubt();
   await vi.advanceTimersByTimeAsync(0);

@@ -40,7 +40,8 @@ async function setUp() {
 describe('a connection', () => {
   it('answers calls in both directions, and refuses invalid ones', async () => {
     const { member, worker } = await setUp();
-    expect([await worker.call(double, { n: 2 }), await member.call(double, { n: 3 })]).toEqual([4, 6]);
+    expect(await worker.call(double, { n: 2 })).toBe(4);
+    expect(await member.call(double, { n: 3 })).toBe(6);
     await expect(worker.call(double, { n: 0.5 })).rejects.toMatchObject({ details: { field: 'double.n' } });
   });
 
@@ -58,7 +59,8 @@ describe('a connection', () => {
     const read = buffer(worker.open(pipe, 'hold')).catch((error: unknown) => error);
     member.close(new Rejection('conflict', 'replaced'));
     expect(await worker.closed).toMatchObject({ code: 'conflict', message: 'replaced' });
-    expect([await call, await read]).toMatchObject([{ code: 'peerUnreachable' }, { code: 'peerUnreachable' }]);
+    expect(await call).toMatchObject({ code: 'peerUnreachable' });
+    expect(await read).toMatchObject({ code: 'peerUnreachable' });
   });
 
   it('limits the calls in progress', async () => {
@@ -140,7 +142,8 @@ describe('a stream', () => {
 
   it('can be read to its end after the other side has closed it, and fails if that was too early', async () => {
     const { worker, held } = await setUp();
-    const [whole, cut] = [worker.open(pipe, 'brief'), worker.open(pipe, 'hold')];
+    const whole = worker.open(pipe, 'brief');
+    const cut = worker.open(pipe, 'hold');
     await worker.call(double, { n: 1 });
     held[0]?.destroy();
     await expect(buffer(cut)).rejects.toMatchObject({ code: 'peerUnreachable' });

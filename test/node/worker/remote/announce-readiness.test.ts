@@ -10,7 +10,8 @@ beforeEach(() => {
 
 function setUp(namedIsolations: readonly Isolation[], obstacle: Obstacle | null) {
   const host = { pid: 7, obstacle, isProbing: true, whyMissing: (): string | null => null };
-  const [ready, warn] = [vi.fn(async () => {}), vi.fn()];
+  const ready = vi.fn(async () => {});
+  const warn = vi.fn();
   const ending = new AbortController();
   const done = announceReadiness({ host, logger: { warn }, ready, signal: ending.signal }, { namedIsolations });
   return { host, ready, warn, ending, done };

@@ -20,7 +20,8 @@ async function serveWithoutBucket() {
 describe('while the bucket fails', () => {
   it('a worker learns at once why it gets no inputs and cannot store outputs, and does not blame its machine', async () => {
     const { member, job } = await serveWithoutBucket();
-    const [transfers, work] = [await member.transfers(), await memoryFolder()];
+    const transfers = await member.transfers();
+    const work = await memoryFolder();
     const expected = { code: FAULT.code, message: FAULT.message, causedBy: null };
     const { signal } = new AbortController();
     const fetching = transfers.materialise([{ root: ROOT, at: '' }], join(work, 'inputs'), 'shared', signal);

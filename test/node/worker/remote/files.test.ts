@@ -38,7 +38,8 @@ const logger = pino({ level: 'silent' });
 let store: BlobClient;
 let storeFolder: string;
 beforeAll(async () => {
-  const [key, folder] = [await createNodeKey(), (storeFolder = await newFolder())];
+  const key = await createNodeKey();
+  const folder = (storeFolder = await newFolder());
   const identity = { self: nodeIdOf(key), privateKey: encodeNodeKey(key), clusterKey: createClusterKey() };
   const network = { ...identity, clusterId: 'test', listen: { host: '127.0.0.1', port: 0 }, advertise: [] };
   const entry = new URL('../../../../node/blob-thread.ts', import.meta.url);
@@ -117,7 +118,8 @@ describe('a worker', () => {
     expect(member.macs.isSealed(job, 'outputs', sealed!)).toBe(true);
     expect(member.macs.isSealed(job, 'outputs', { ...sealed!, bytes: 1 })).toBe(false);
     for (const { project, acknowledge, keepUntil } of member.puts) {
-      expect([project, acknowledge]).toEqual(['team', 'durable']);
+      expect(project).toBe('team');
+      expect(acknowledge).toBe('durable');
       expect(keepUntil - RETENTION_MS).toSatisfy((at: number) => at >= before && at <= Date.now());
     }
     expect(member.paths.splice(0).length).toBeLessThan(many.length / 8);
@@ -158,7 +160,8 @@ describe('a worker', () => {
 
   it('may send parts only for its own attempt and within its limit, and gets no receipt for a mere hash', async () => {
     const member = await serveFiles(store);
-    const [{ id }, digest] = [member.assign(1, {}), await put(sample(50, 5 * MIB))];
+    const { id } = member.assign(1, {});
+    const digest = await put(sample(50, 5 * MIB));
     const path = `writePart?job=${id}&kind=outputs&name=${formatName(digest)}&size=${digest.size}&offset=${digest.size}`;
     const ask = async (worker: string): Promise<unknown> =>
       JSON.parse((await member.ask(worker, path, new Uint8Array())).text);
@@ -194,7 +197,8 @@ describe('a worker', () => {
 
   it('stores small outputs with one request, and reads what is new in a tree with one', async () => {
     const member = await serveFiles(store);
-    const [writer, reader] = [await member.transfers(), await member.transfers()];
+    const writer = await member.transfers();
+    const reader = await member.transfers();
     const shared = Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`lib/${at % 10}/${at}`, `lib ${at}`]));
     for (const number of [1, 2]) {
       const job = member.assign(number, {});
@@ -267,7 +271,8 @@ describe('a worker', () => {
 
   it('blames its machine, and not the job, while no member accepts outputs', async () => {
     const member = await serveFiles(store);
-    const [job, transfers] = [member.assign(1, {}), await member.transfers(0)];
+    const job = member.assign(1, {});
+    const transfers = await member.transfers(0);
     const work = await workWith({ file: 'text' });
     member.troubles.push('badGateway', 'badGateway');
     await expect(keep(transfers, job, work)).rejects.toMatchObject({ causedBy: 'machine' });
@@ -278,7 +283,8 @@ describe('a worker', () => {
 
   it('does not blame its machine if the members cannot reach each other, so that its outputs wait', async () => {
     const member = await serveFiles(store);
-    const [job, transfers] = [member.assign(1, {}), await member.transfers(0)];
+    const job = member.assign(1, {});
+    const transfers = await member.transfers(0);
     member.troubles.push('tooFewCopies');
     await expect(keep(transfers, job, await workWith({ file: 'text' }))).rejects.toSatisfy(isUnavailable);
   });
@@ -353,7 +359,8 @@ describe('a worker', () => {
 
 describe('a worker with the addresses of two members', () => {
   async function withTwoMembers() {
-    const [a, b] = [await serveFiles(store), await serveFiles(store)];
+    const a = await serveFiles(store);
+    const b = await serveFiles(store);
     b.placement.self = 'b' as NodeId;
     const options = { ...a.options, urls: [a.url, b.url], patienceMs: 60_000 };
     const transfers = await openFileTransfers({ bucketPaused() {} }, options);
@@ -392,7 +399,8 @@ describe('a worker with the addresses of two members', () => {
     expect(other.paths).toEqual([]);
     for (const size of [MIB / 4, MIB]) {
       const [ofA, ofB] = await load(size);
-      expect([a.read, b.read]).toEqual([[ofA], [ofB]]);
+      expect(a.read).toEqual([ofA]);
+      expect(b.read).toEqual([ofB]);
     }
   });
 
@@ -454,7 +462,8 @@ describe('a member', () => {
   });
 
   it('accepts a ticket only from its worker, for its blob, and while its reason lasts', async () => {
-    const [root, otherRoot] = [await put(folderWith(await put('a'))), await put(folderWith(await put('b')))];
+    const root = await put(folderWith(await put('a')));
+    const otherRoot = await put(folderWith(await put('b')));
     const findJob = async () => ({ past: [{ outputs: { rootDigest: formatName(root) } }] }) as unknown as Job;
     const member = await serveFiles(store, { findJob });
     for (const worker of ['one', 'other']) member.assign(2, { inputs: { outputsOf: [{ job: jobId(1) }] } }, worker);
@@ -462,9 +471,9 @@ describe('a member', () => {
     const { tickets } = (await member.ask('one', 'findOutputs', { job: jobId(1) })).json<FileAnswer<'findOutputs'>>();
     const status = async (worker: string, name: BlobName) =>
       (await member.ask(worker, 'read', reading(name, [], [tickets![0]![1]]))).status;
-    expect([await status('one', root), await status('other', root), await status('one', otherRoot)]).toEqual([
-      200, 403, 403,
-    ]);
+    expect(await status('one', root)).toBe(200);
+    expect(await status('other', root)).toBe(403);
+    expect(await status('one', otherRoot)).toBe(403);
     member.jobs.set('one', []);
     expect(await status('one', root)).toBe(403);
   });

@@ -55,7 +55,8 @@ function setUpTrees() {
   return { blobs, asked, folderOf };
 }
 
-const [tool, source] = [digestOf(Buffer.from('tool')), digestOf(Buffer.from('source'))];
+const tool = digestOf(Buffer.from('tool'));
+const source = digestOf(Buffer.from('source'));
 
 it('a worker downloads only the folders that a job reads', async () => {
   const { blobs, asked, folderOf } = setUpTrees();
@@ -86,7 +87,8 @@ it('a file in a folder of an earlier job is requested through the root of the cu
 it('no route leads through the tree of another job that declares a wrong size for a folder', async () => {
   const { blobs, asked, folderOf } = setUpTrees();
   const tools = folderOf([tool]);
-  const [wrong, right] = [folderOf([], [{ ...tools, size: 1 }]), folderOf([], [tools])];
+  const wrong = folderOf([], [{ ...tools, size: 1 }]);
+  const right = folderOf([], [tools]);
   using admitted = new DisposableStack();
   for (const root of [wrong, right]) {
     admitted.use(blobs.admit(root));

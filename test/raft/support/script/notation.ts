@@ -31,7 +31,8 @@ export function writeEntry(entry: Entry): string {
 
 /** Consecutive entries by their indexes. */
 export function writeRange(entries: readonly Entry[]): string {
-  const [first, last] = [entries[0]?.index, entries.at(-1)?.index];
+  const first = entries[0]?.index;
+  const last = entries.at(-1)?.index;
   return first === last ? `${first}` : `${first}..${last}`;
 }
 

@@ -13,7 +13,9 @@ import { jobView } from '../../../support/command-line/fake-api.ts';
 import { jobId } from '../../builders.ts';
 
 const { countedItems, expandedNodes, levelNodes } = JOB_TREE_LIMITS;
-const [PIPELINE, GROUP, RUN] = [jobId(90_001), jobId(90_002), jobId(90_003)];
+const PIPELINE = jobId(90_001);
+const GROUP = jobId(90_002);
+const RUN = jobId(90_003);
 
 interface World {
   readonly jobs?: readonly JobView[];
@@ -150,7 +152,8 @@ it('puts children below their group only if their submitter has created it', asy
   const jobs = [job(1), job(2, { parent: jobId(1), group: GROUP, submittedBy: 'job:1' })];
   const below = async (createdBy: string) =>
     (await load(jobId(1), { jobs, groups: [{ id: GROUP, createdBy }] })).children?.nodes.map(({ kind }) => kind);
-  expect([await below('job:1'), await below('token:other')]).toEqual([['group'], ['job']]);
+  expect(await below('job:1')).toEqual(['group']);
+  expect(await below('token:other')).toEqual(['job']);
 });
 
 describe('a large level', () => {
@@ -180,7 +183,8 @@ describe('a large level', () => {
     const { children } = await load(jobId(1), {
       jobs: [job(1), ...running, job(50, { parent: jobId(1), state: 'failed' })],
     });
-    expect([children?.nodes.length, children?.nodes.at(-1)?.name]).toEqual([levelNodes, 'j50']);
+    expect(children?.nodes.length).toEqual(levelNodes);
+    expect(children?.nodes.at(-1)?.name).toBe('j50');
     expect(children?.folded?.counts).toEqual({ running: 41 - levelNodes });
   });
 });

@@ -30,7 +30,10 @@ describe('running a job', () => {
     const output = logEvent('stdout', 'one\n') + logEvent('stderr', 'oh\n') + logEvent('stdout', 'two\n') + END_EVENT;
     const { api, client } = await fake(jobThatEnds({ state: 'failed', exitCode: 3 }, output));
     const { job, stdout, stderr } = await client.jobs.run({ command: ['x'] });
-    expect([job.state, job.exitCode, stdout, stderr]).toEqual(['failed', 3, 'one\ntwo\n', 'oh\n']);
+    expect(job.state).toBe('failed');
+    expect(job.exitCode).toBe(3);
+    expect(stdout).toBe('one\ntwo\n');
+    expect(stderr).toBe('oh\n');
     expect(pathsOf(api)).not.toContain('POST cancel');
   });
 

@@ -39,7 +39,8 @@ describe('the walk through content', () => {
 
   it('continues after roots that are missing, malformed or no folders', async () => {
     const trees = new StoredTrees();
-    const [missing, text] = [formatName(fileOf('missing')), formatName(fileOf('text'))];
+    const missing = formatName(fileOf('missing'));
+    const text = formatName(fileOf('text'));
     trees.folders.set(text, Buffer.from('text'));
     const root = trees.add({ x: 'x' });
     const { found } = await walk(trees, [missing, 'no digest', text, root].map(tree));

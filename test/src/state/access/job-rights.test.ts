@@ -380,7 +380,8 @@ describe('a job that does not stop', () => {
     const create = { ...createGroup(1, { project: 'a' }), idempotency: { key: 'k', bodyHash: 'h' } };
     replica.propose(job, [create]);
     const { groups, idempotencyKeys } = replica.state.holdings;
-    expect([groups.of('a'), idempotencyKeys.of('a')]).toEqual([1, 1]);
+    expect(groups.of('a')).toBe(1);
+    expect(idempotencyKeys.of('a')).toBe(1);
   });
 });
 
@@ -392,7 +393,8 @@ describe('protected refs', () => {
   const SET = changeNames(['cache', 'a', cache.key]);
   const DENIED = refused('forbidden', 'caches');
   const FORBIDDEN = refused('forbidden');
-  const [OLD, NEW] = [`sha256:${'1'.repeat(64)}`, `sha256:${'2'.repeat(64)}`];
+  const OLD = `sha256:${'1'.repeat(64)}`;
+  const NEW = `sha256:${'2'.repeat(64)}`;
 
   function withJob(spec: Partial<JobSpec>) {
     const replica = withTeam();

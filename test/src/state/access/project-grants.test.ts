@@ -78,7 +78,8 @@ describe('a token that is limited to a project', () => {
     const use = (image: string) => replica.propose(bearer('a'), [submit(1, { spec: { project: 'a', image } })]);
     const before = use('b/app:1');
     replica.propose(bearer('admin'), [changeNames(['image', 'b', 'app:1'])]);
-    expect([before, use('b/app:1')]).toEqual([[refused('forbidden')], before]);
+    expect(before).toEqual([refused('forbidden')]);
+    expect(use('b/app:1')).toEqual(before);
     expect(use('docker.io/b/app:1')).toMatchObject([{ ok: true }]);
   });
 

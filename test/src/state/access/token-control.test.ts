@@ -62,7 +62,8 @@ describe('a revocation', () => {
     const { as, add } = setUp();
     add('weak', ['tokens:write']);
     as('admin', { kind: 'createJoinToken', id: id('join'), hash: 'h', uses: 1, expiresAt: START + 1000 });
-    expect([as('weak', revoke('join')), as('admin', revoke('join'))]).toEqual([refused('forbidden'), DONE]);
+    expect(as('weak', revoke('join'))).toEqual(refused('forbidden'));
+    expect(as('admin', revoke('join'))).toEqual(DONE);
   });
 
   it('needs only the scope tokens:write at level 2', () => {

@@ -208,7 +208,8 @@ describe('delegation', () => {
     fc.assert(
       fc.property(rights, line, (held, generations) => {
         const replica = clusterWith(held);
-        let [submitter, above] = [bearer('t'), allAbilitiesOf(held)];
+        let submitter = bearer('t');
+        let above = allAbilitiesOf(held);
         for (const [n, wanted] of generations.entries()) {
           const job = runJob(replica, submitter, n, { ...wanted.spec, access: wanted.access });
           if (job === null) return;
@@ -221,7 +222,8 @@ describe('delegation', () => {
             );
             expect([...added].filter((one) => !/"project":"a"| in a$/.test(one))).toEqual([]);
           }
-          [submitter, above] = [job, abilities];
+          submitter = job;
+          above = abilities;
         }
         replica.propose(bearer('admin'), [{ kind: 'revokeToken', id: 't' as TokenId }]);
         expect([...tryAll(replica, submitter)].filter((one) => /"access"|"kind"|:read|:write/.test(one))).toEqual([]);
@@ -297,7 +299,8 @@ class Tokens {
       if (ask(by, created(id, given, expiresAt)))
         this.#known.push({ id, ...given, expiresAt, createdWith: by.id, isRevoked: false });
     } else if ('created' in next) {
-      const [by, token] = [pick(next.by), pick(next.which)];
+      const by = pick(next.by);
+      const token = pick(next.which);
       const all = next.created ? ({ created: 'revoke' } as const) : {};
       if (ask(by, { kind: 'revokeToken', id: token.id as TokenId, ...all }))
         this.#revoke(token, next.created ? by : null);

@@ -10,7 +10,8 @@ const WORKER: JobSpec = { command: ['sh'], project: 'team', resources: { cpu: 2 
 
 it('counts only the runners that the limits of the caller allow', () => {
   const replica = TestReplica.founded();
-  const [labels, total] = [{ os: 'linux', arch: 'amd64' }, amounts({ cpuMilli: 5000 })];
+  const labels = { os: 'linux', arch: 'amd64' };
+  const total = amounts({ cpuMilli: 5000 });
   replica.system(register(R1, I1, total, labels));
   expect(capacityFor(replica.state, TEAM, WORKER)).toMatchObject({ code: 'infeasible', field: 'isolation' });
   replica.system(register(R2, I2, total, { ...labels, 'isolation.sandbox': 'yes' }));

@@ -84,7 +84,8 @@ it('a caller that replaces the job of a schedule gives it its own rights', () =>
   const replica = withSchedule(3);
   expect(set(replica, 'admin', { spec })).toBe('admin');
   const job = trigger(replica, 'admin');
-  expect([job.limits, job.spec.isolation]).toEqual([undefined, undefined]);
+  expect(job.limits).toBeUndefined();
+  expect(job.spec.isolation).toBeUndefined();
 });
 
 it.each([

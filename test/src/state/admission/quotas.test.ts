@@ -89,7 +89,8 @@ it('what a purged job had stored is subtracted once, also when two leaders purge
   const replica = withStored();
   replica.local(inTeam(2));
   replica.system(assign(2, 1), ended(2, 1, ending({ outputs: outputs(10) })));
-  const [first, second] = [purge(replica), purge(replica)];
+  const first = purge(replica);
+  const second = purge(replica);
   expect(replica.system(first)).toEqual([{ ok: true }]);
   expect(replica.system(second)).toEqual([expect.objectContaining({ code: 'conflict' })]);
   expect(storageOf(replica.state, 'team')).toEqual({ files: 10, logs: 0 });
@@ -100,7 +101,8 @@ it('a project gets below its limit by deleting a job, which is subtracted once a
   replica.local(inTeam(2));
   replica.system(assign(2, 1), ended(2, 1, { ...FAILED, logBytes: 0, outputs: outputs(100) }));
   replica.local(setProject('team', { limits: { storageBytes: 50 } }));
-  const [record, readAt] = [replica.job(2), replica.index];
+  const record = replica.job(2);
+  const readAt = replica.index;
   const remove = { kind: 'deleteJob', purged: purgedJob(record, record), readAt } as const;
   expect(replica.local(remove, inTeam(3))).toMatchObject([{ code: 'needsUpgrade' }, { ok: false }]);
   replica.system({ kind: 'raiseLevel', level: 3 });

@@ -234,7 +234,8 @@ describe('forkCluster', () => {
     expect([...replica.state.nodes.keys(), ...replica.state.runners.keys()]).toEqual([R2, R2]);
     expect(replica.job(1)).toMatchObject({ state: 'queued', past: [{ outcome: 'lost' }] });
     expect(replica.job(2)).toMatchObject({ state: 'assigned', past: [] });
-    expect([replica.state.tokens.size, replica.state.joinTokens.size]).toEqual([1, 0]);
+    expect(replica.state.tokens.size).toBe(1);
+    expect(replica.state.joinTokens.size).toBe(0);
     expect(replica.system(announce(R1))).toEqual([refused('memberRemoved')]);
     const before = replica.state;
     replica.reload();

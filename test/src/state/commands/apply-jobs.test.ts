@@ -288,7 +288,8 @@ describe('cancel', () => {
   it('ends a waiting job at once', () => {
     replica.local(submit(1), submit(2, { spec: { notBefore: new Date(START + 1000).toISOString() } }));
     expect(replica.local(cancel(1), cancel(2, 'queued'))).toEqual([OK, OK]);
-    expect([replica.job(1).state, replica.job(2).state]).toEqual(['cancelled', 'cancelled']);
+    expect(replica.job(1).state).toBe('cancelled');
+    expect(replica.job(2).state).toBe('cancelled');
     expect(nextDue(replica.state)).toBe(null);
   });
 
@@ -324,7 +325,8 @@ describe('queueTimeout', () => {
     replica.local(submit(1, { spec }), submit(2, { spec }));
     replica.system(assign(2, 1));
     replica.pass(10_000);
-    expect([replica.job(1).state, replica.job(2).state]).toEqual(['expired', 'assigned']);
+    expect(replica.job(1).state).toBe('expired');
+    expect(replica.job(2).state).toBe('assigned');
   });
 });
 

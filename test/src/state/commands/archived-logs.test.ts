@@ -13,10 +13,8 @@ describe('logs that are archived', () => {
     const replica = TestReplica.founded();
     expect(replica.system(archiveLogs(PACK, 5, 1, 2))).toEqual([{ ok: true }]);
     const sizes = { blob: PACK, times: 5, stdout: 5, stderr: 5 };
-    expect([stored(replica, 1), stored(replica, 2)]).toEqual([
-      { ...sizes, at: 0 },
-      { ...sizes, at: 15 },
-    ]);
+    expect(stored(replica, 1)).toEqual({ ...sizes, at: 0 });
+    expect(stored(replica, 2)).toEqual({ ...sizes, at: 15 });
   });
 
   it('have the last reported location', () => {

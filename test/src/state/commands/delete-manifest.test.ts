@@ -31,7 +31,8 @@ const names = (replica: TestReplica) => [...replica.state.names.values()].map(({
 
 describe('the deletion of a manifest', () => {
   it('does the same on members that have loaded the state', () => {
-    const [applied, loaded] = [withImages(), withImages()];
+    const applied = withImages();
+    const loaded = withImages();
     loaded.reload();
     for (const replica of [applied, loaded]) {
       expect(replica.local({ ...DELETE, digest: 'd:2' })).toMatchObject([{ code: 'conflict' }]);

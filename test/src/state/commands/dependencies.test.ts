@@ -149,7 +149,8 @@ describe('many jobs that depend on one', () => {
   });
 
   it('are updated in the same order after a restart of the replica', () => {
-    const [one, other] = [fanOut(), fanOut()];
+    const one = fanOut();
+    const other = fanOut();
     for (const replica of [one, other]) end(replica, 0, 'succeeded');
     other.reload();
     for (const replica of [one, other]) replica.pass(1);
@@ -196,7 +197,8 @@ describe('a retried job that depends on others', () => {
     const replica = atLevel(2, after(1));
     end(replica, 1, 'failed');
     expect(replica.job(2).state).toBe('cancelled');
-    expect([retry(replica, 1), retry(replica, 2)]).toMatchObject([{ ok: true }, { ok: true }]);
+    expect(retry(replica, 1)).toMatchObject({ ok: true });
+    expect(retry(replica, 2)).toMatchObject({ ok: true });
     expect(replica.job(2)).toMatchObject({ state: 'waiting', missing: [jobId(1)] });
     replica.reload();
     replica.system(assign(1, 2), ended(1, 2));
@@ -231,7 +233,8 @@ describe('a retried job that depends on others', () => {
   it('is queued at once at level 1', () => {
     const replica = atLevel(1, after(1));
     end(replica, 1, 'failed');
-    expect([retry(replica, 1), retry(replica, 2)]).toEqual([{ ok: true }, { ok: true }]);
+    expect(retry(replica, 1)).toEqual({ ok: true });
+    expect(retry(replica, 2)).toEqual({ ok: true });
     expect(replica.job(2).state).toBe('queued');
   });
 });

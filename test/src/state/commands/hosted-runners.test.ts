@@ -53,11 +53,14 @@ describe('a hosted runner', () => {
     const large = { ...ASKS, resources: { cpu: 64, memory: '1TiB', custom: { fpga: 1 } } };
     replica.local(submit(1), submit(2, { spec: large }), submit(3, { spec: ASKS }), submit(4, { spec: ASKS }));
     expect(schedule(replica.state, { limit: 9, random: () => 0 })).toEqual([]);
-    expect([ask(replica), ask(replica), ask(replica)]).toEqual([jobId(2), jobId(3), null]);
+    expect(ask(replica)).toEqual(jobId(2));
+    expect(ask(replica)).toEqual(jobId(3));
+    expect(ask(replica)).toBeNull();
     expect(replica.system(assign(4, 1, H1))).toMatchObject([{ ok: false, code: 'conflict' }]);
     replica.reload();
     replica.system(started(2, 1), ended(2, 1));
-    expect([replica.job(2).state, ask(replica)]).toEqual(['succeeded', jobId(4)]);
+    expect(replica.job(2).state).toBe('succeeded');
+    expect(ask(replica)).toEqual(jobId(4));
   });
 
   it('gets no job that does not require it, even if a node proposes that', () => {
@@ -71,7 +74,8 @@ describe('a hosted runner', () => {
   it('gets any job that fits its resources if it has no executor', () => {
     const replica = founded(registerHosted(H1, { resources: 'counted' }, {}));
     replica.local(submit(1, { spec: { resources: { cpu: 5 } } }), submit(2, { spec: { resources: { cpu: 4 } } }));
-    expect([ask(replica), ask(replica)]).toEqual([jobId(2), null]);
+    expect(ask(replica)).toEqual(jobId(2));
+    expect(ask(replica)).toBeNull();
   });
 
   it('gets the job whose turn it is: of the highest priority, and of no paused queue', () => {
@@ -123,7 +127,8 @@ describe('a hosted runner that stops', () => {
       ask(replica);
       replica.system(started(1, attempt), leave(H1));
       replica.reload();
-      expect([replica.job(1).state, replica.state.runners.has(H1)]).toEqual(['queued', false]);
+      expect(replica.job(1).state).toBe('queued');
+      expect(replica.state.runners.has(H1)).toBe(false);
       replica.system(registerHosted(H1));
     }
     expect(replica.job(1).past[0]).toMatchObject({ outcome: 'lost', reason: 'its runner left the cluster' });
@@ -136,7 +141,8 @@ describe('a hosted runner that stops', () => {
     ask(replica);
     ask(replica);
     replica.system(started(1, 1), leave(H1));
-    expect([replica.job(1).state, replica.job(2).state]).toEqual(['lost', 'queued']);
+    expect(replica.job(1).state).toBe('lost');
+    expect(replica.job(2).state).toBe('queued');
   });
 
   it('may report that twice or late', () => {
@@ -162,7 +168,8 @@ describe('a hosted runner that is lost', () => {
     expect(replica.state.runners.get(H1)?.state).toBe('lost');
     replica.reload();
     replica.pass(1);
-    expect([replica.state.runners.size, replica.state.allocations.size]).toEqual([0, 0]);
+    expect(replica.state.runners.size).toBe(0);
+    expect(replica.state.allocations.size).toBe(0);
   });
 
   it('stays when it comes back', () => {
@@ -190,7 +197,8 @@ describe('a hosted runner that is lost', () => {
     replica.local(submit(1, { spec: ASKS }));
     ask(replica);
     replica.system({ kind: 'forgetNode', node: H1 });
-    expect([replica.job(1).state, replica.state.runners.size]).toEqual(['waiting', 0]);
+    expect(replica.job(1).state).toBe('waiting');
+    expect(replica.state.runners.size).toBe(0);
     expect(replica.system(registerHosted(H1))).toEqual([{ ok: true }]);
   });
 });

@@ -59,7 +59,8 @@ describe('a token that an identity token is exchanged for', () => {
     expect(token).toMatchObject({ name: 'gitlab:app', scopes: [], grants: [grant], expiresAt: START + HOUR });
     replica.reload();
     const ask = (project: string) => replica.propose(bearer('t'), [submit(1, { spec: { project } })]);
-    expect([ask('team-b'), ask('team-a')]).toMatchObject([[{ code: 'forbidden' }], [{ ok: true }]]);
+    expect(ask('team-b')).toMatchObject([{ code: 'forbidden' }]);
+    expect(ask('team-a')).toMatchObject([{ ok: true }]);
     replica.at += HOUR;
     expect(ask('team-a')).toEqual([refused('tokenExpired')]);
     expect(exchange(replica)).toEqual([refused('identityRefused')]);
@@ -106,11 +107,9 @@ describe('a token that an identity token is exchanged for', () => {
           submit(n + 1, { spec: { project: 'team-a' }, idempotency: { key: 'pipeline-7', bodyHash: 'hash' } }),
         ])[0],
     );
-    expect([first, again, other]).toEqual([
-      { ok: true, job: jobId(1) },
-      { ok: true, job: jobId(1), existed: true },
-      { ok: true, job: jobId(3) },
-    ]);
+    expect(first).toEqual({ ok: true, job: jobId(1) });
+    expect(again).toEqual({ ok: true, job: jobId(1), existed: true });
+    expect(other).toEqual({ ok: true, job: jobId(3) });
   });
 
   it('leaves room for those of others', () => {

@@ -47,7 +47,8 @@ describe('a job whose runners are lost repeatedly', () => {
     const restarted = { ...register(R1, I2), ended: [jobId(1), jobId(99)] } as Command;
     replica.system(restarted);
     replica.reload();
-    expect([replica.job(1).state, replica.job(2).past[0]?.outcome]).toEqual(['running', 'lost']);
+    expect(replica.job(1).state).toBe('running');
+    expect(replica.job(2).past[0]?.outcome).toBe('lost');
     replica.system(register(R1, I2));
     expect(replica.job(1).state).toBe('running');
     replica.system(ended(1, 1));
@@ -171,7 +172,8 @@ describe('a mass loss', () => {
       replica.system({ kind: 'raiseLevel', level: 2 }, loss);
       const jobs = [...replica.state.jobs.values()].filter(({ state }) => state === 'waiting').map(({ id }) => id);
       replica.system({ kind: 'restartWaits', jobs }, { kind: 'clock' });
-      expect([jobs.length, replica.state.counts.waiting]).toEqual([10, 10]);
+      expect(jobs.length).toBe(10);
+      expect(replica.state.counts.waiting).toBe(10);
     },
   );
 });
@@ -209,7 +211,8 @@ describe('a job whose member is removed', () => {
       replica.pass(44_000);
       expect(replica.state.counts.queued).toBe(0);
       replica.pass(1000);
-      expect([replica.state.counts.queued, replica.state.leasedPermits.size]).toEqual([1, 0]);
+      expect(replica.state.counts.queued).toBe(1);
+      expect(replica.state.leasedPermits.size).toBe(0);
       expect(removedWith(spec, 3).state.counts.queued).toBe(1);
     },
   );

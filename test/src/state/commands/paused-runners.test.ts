@@ -50,7 +50,8 @@ describe('a runner whose machine cannot start a job', () => {
     replica.reload();
     const runner = replica.state.runners.get(R1) ?? expect.fail('the runner is gone');
     expect(toRunnerView(replica.state, runner, null).paused?.reason).toBe(REASON);
-    expect([replica.job(1).state, chosenFor(replica)]).toEqual(['queued', []]);
+    expect(replica.job(1).state).toBe('queued');
+    expect(chosenFor(replica)).toEqual([]);
     replica.system(register(R2, I1, ROOM));
     expect(chosenFor(replica)).toEqual([R2, R2]);
     replica.system({ kind: 'loseRunner', runner: R2, incarnation: I1 }, register(R1, I1, ROOM));
@@ -70,7 +71,8 @@ describe('a runner whose machine cannot start a job', () => {
       replica.system({ ...ended(1, attempt, end), startedAt: null } as Command);
     };
     tryOnce(1);
-    expect([replica.job(1).state, replica.state.runners.get(R1)?.paused !== undefined]).toEqual(['queued', isPaused]);
+    expect(replica.job(1).state).toBe('queued');
+    expect(replica.state.runners.get(R1)?.paused !== undefined).toEqual(isPaused);
     for (let attempt = 2; replica.job(1).state === 'queued'; attempt += 1) {
       tryOnce(attempt);
       const job = replica.job(1);

@@ -26,7 +26,8 @@ import {
 } from '../../builders.ts';
 import { announceEngines, setPool } from '../../machine-builders.ts';
 
-const [A, B] = ['ci-a', 'ci-b'];
+const A = 'ci-a';
+const B = 'ci-b';
 const HOUR_MS = 60 * 60 * 1000;
 const LABELS = { os: 'linux', arch: 'amd64', 'isolation.process': 'yes' };
 const credential = (n: number) => makeWorkerCredential(new Uint8Array(32).fill(n));
@@ -118,7 +119,8 @@ describe('a pool', () => {
       spareFactor: 0,
     };
     replica.local({ ...setPool(file), written: JSON.stringify(file) } as Command);
-    expect([read('admin'), read('jobs:read')]).toEqual([file, undefined]);
+    expect(read('admin')).toEqual(file);
+    expect(read('jobs:read')).toBeUndefined();
     replica.local(setPool({ ...file, max: 3 }));
     expect(read('admin')).toEqual({ ...file, machine: { cpu: 1, memory: '2GiB' }, max: 3, idleTime: '1m30s' });
   });
@@ -151,7 +153,8 @@ describe('a pool', () => {
     ]);
     expect(change(replica, to('request'), to('accept'), to('forget'))).toBe('wrongState');
     replica.local({ kind: 'pausePool', name: 'ci', mode: 'pause' });
-    expect([change(replica, to('request')), replica.state.machines.size]).toEqual(['wrongState', 0]);
+    expect(change(replica, to('request'))).toBe('wrongState');
+    expect(replica.state.machines.size).toBe(0);
   });
 
   it('cannot move away from its machines, and outdates them only if new ones would differ', () => {
@@ -164,12 +167,14 @@ describe('a pool', () => {
       setPool({ driver, max: 9, projects: ['a'] }),
       setPool({ driver: { ...driver, image: 'x' }, projects: ['b'] }),
     );
-    expect([replica.state.pools.get('ci')?.revision, replica.state.machines.get(A)?.revision]).toEqual([3, 2]);
+    expect(replica.state.pools.get('ci')?.revision).toBe(3);
+    expect(replica.state.machines.get(A)?.revision).toBe(2);
     expect(replica.state.runners.get(W1)?.worker?.projects).toEqual(['b']);
   });
 
   it('is deleted with its last machine, or by force', () => {
-    const [patient, forced] = [withMachine(), withMachine()];
+    const patient = withMachine();
+    const forced = withMachine();
     patient.local({ kind: 'deletePool', name: 'ci' });
     change(patient, to('stop'));
     expect(patient.state.pools.get('ci')?.state).toBe('deleting');
@@ -177,8 +182,11 @@ describe('a pool', () => {
     forced.local(submit(1));
     forced.system(assign(1, 1, W1));
     forced.local({ kind: 'deletePool', name: 'ci', force: true });
-    for (const { state } of [patient, forced])
-      expect([state.pools.size, state.machines.size, state.runners.size]).toEqual([0, 0, 0]);
+    for (const { state } of [patient, forced]) {
+      expect(state.pools.size).toBe(0);
+      expect(state.machines.size).toBe(0);
+      expect(state.runners.size).toBe(0);
+    }
     expect(forced.job(1).state).toBe('queued');
   });
 
@@ -213,10 +221,8 @@ describe('a pool', () => {
     replica.system(...[0, 1].map((n) => ended(n, 1, ending(), I1, START + 1 + HOUR_MS)));
     change(replica, to('stop'), to('forget'));
     const rights: Rights = { scopes: [], grants: [{ projects: ['a/x'], scopes: ['jobs:read'] }] };
-    const [input, moment] = [
-      { params: { name: 'ci' }, query: { limit: 10 } } as never,
-      { rights, now: 2 * replica.at } as never,
-    ];
+    const input = { params: { name: 'ci' }, query: { limit: 10 } } as never;
+    const moment = { rights, now: 2 * replica.at } as never;
     const view = getPool.answer?.(replica.state, input, moment);
     expect(view).toMatchObject({ settings: { projects: ['a/x'] }, projectHours: [{ project: 'a/x', hours: 0.5 }] });
     expect(view?.machineHours).toBeCloseTo(2);
@@ -283,7 +289,8 @@ describe('a machine', () => {
   });
 
   it('shows that its worker was lost or has left', () => {
-    const [lost, left] = [withMachine(), withMachine()];
+    const lost = withMachine();
+    const left = withMachine();
     lost.system(about('loseRunner'));
     expect(lost.state.machines.get(A)).toMatchObject({ state: 'running', lostAt: expect.any(Number) });
     lost.pass(LIMITS.lostWorkerKeptMs);
@@ -314,7 +321,8 @@ describe('a machine', () => {
     const kinds = ['request', 'accept', 'drain', 'cancelDrain', 'stop', 'forget'] as const;
     const changes = [A, B].flatMap((name) => [...kinds.map((kind) => to(kind, name)), bind(name, name, name)]);
     const commands = [A, B].flatMap((name, at): Command[] => {
-      const [n, runner] = [at + 1, credential(at + 1).id];
+      const n = at + 1;
+      const runner = credential(at + 1).id;
       const drains = (['drain', 'undrain'] as const).map((mode) => ({ kind: 'drainRunner', runner, mode }) as const);
       const joins = [admit(n, name), admitShared(n, name), connect(n), connect(n, { maxJobs: 1 })];
       return [...joins, ...drains, about('loseRunner', n), about('leaveRunner', n), assign(n, 1, runner), ended(n, 1)];

@@ -61,11 +61,13 @@ describe('after the time of the log was set back', () => {
     replica.system(ended(1, 1, FAILED));
     setBack();
     replica.pass(10_000);
-    expect([replica.job(1).state, replica.job(2).state]).toEqual(['waiting', 'queued']);
+    expect(replica.job(1).state).toBe('waiting');
+    expect(replica.job(2).state).toBe('queued');
     replica.system(restart(1, 2));
     replica.reload();
     replica.pass(10_000);
-    expect([replica.job(1).state, replica.job(2).state]).toEqual(['queued', 'expired']);
+    expect(replica.job(1).state).toBe('queued');
+    expect(replica.job(2).state).toBe('expired');
   });
 
   it('a job that was lost twice waits for its pause and no longer', () => {

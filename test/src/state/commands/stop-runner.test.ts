@@ -50,7 +50,8 @@ it('does not blame a job for the runners that were stopped', () => {
   for (let attempt = 1; attempt <= 2 * LIMITS.runnersLost; attempt += 1) {
     const own = `i${attempt}` as Incarnation;
     replica.system(register(R1, own), assign(1, attempt, R1, own), started(1, attempt, own), stop(own), lose(own));
-    expect([replica.job(1).state, replica.job(1).past.length]).toEqual(['queued', attempt]);
+    expect(replica.job(1).state).toBe('queued');
+    expect(replica.job(1).past.length).toEqual(attempt);
   }
 });
 

@@ -36,7 +36,8 @@ import {
 const POOL = 'pool' as TokenId;
 const DAY_MS = 24 * 60 * 60 * 1000;
 const credential = (n: number) => makeWorkerCredential(new Uint8Array(32).fill(n));
-const [W1, W2] = [credential(1).id, credential(2).id];
+const W1 = credential(1).id;
+const W2 = credential(2).id;
 
 const poolToken = (terms: Partial<WorkerTerms> = {}, expiresAt: number | null = null, id: string = POOL): Command =>
   ({ ...createToken(id, [], expiresAt), workers: { pool: 'ci', ...terms } }) as Command;
@@ -169,7 +170,8 @@ describe('a worker', () => {
       'ok',
       'ok',
     ]);
-    expect([replica.job(1).state, replica.job(2).state]).toEqual(['queued', 'lost']);
+    expect(replica.job(1).state).toBe('queued');
+    expect(replica.job(2).state).toBe('lost');
   });
 
   it('leaves nothing behind, whether it leaves, is lost, is removed or never connects', () => {

@@ -84,7 +84,8 @@ function change(world: World, { n, m }: Draw): Command[] {
 function summarize(world: World, { n, m }: Draw): Command[] {
   const { state, index } = world.replica;
   const id = someGroup(world, n);
-  const [pipeline, group] = [state.of(GitlabTables).pipelines.get(id), state.groups.get(id)];
+  const pipeline = state.of(GitlabTables).pipelines.get(id);
+  const group = state.groups.get(id);
   if (pipeline === undefined || group === undefined) return [];
   const ends: readonly PipelineStatus[] = ['success', 'failed', group.state === 'open' ? 'manual' : 'canceled'];
   const status = unfinishedOf(group) > 0 ? 'running' : pick(ends, n >> 2)!;

@@ -56,7 +56,8 @@ it('keeps a signature as long as its subject, and no longer', () => {
 
 it('does the same on members that have loaded the state', () => {
   const commands = [...SIGNED, push('sbom', [], signing('index'))];
-  const [applied, loaded] = [setUp(commands).replica, setUp(commands).replica];
+  const applied = setUp(commands).replica;
+  const loaded = setUp(commands).replica;
   loaded.reload();
   for (const replica of [applied, loaded]) replica.local(untag('main'));
   expect(loaded.last).toEqual(applied.last);

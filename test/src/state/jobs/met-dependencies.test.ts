@@ -74,7 +74,8 @@ describe('a job that waits for many', () => {
   it('does not wait again for one that is retried, before and after that has ended once more', () => {
     const replica = withOneWaiting();
     replica.system(assign(1, 1), ended(1, 1, FAILED));
-    expect([missing(replica).length, isWritten(replica)]).toEqual([7, false]);
+    expect(missing(replica).length).toBe(7);
+    expect(isWritten(replica)).toBe(false);
     replica.local({ kind: 'retry', job: jobId(1), record: replica.job(1) as never });
     expectSameAfterReload(replica);
     expect(missing(replica)).not.toContain(jobId(1));

@@ -52,6 +52,8 @@ describe('DueTimes', () => {
       expect(due.first()?.key).toBe(name);
       due.delete('job', name);
     }
-    expect([due.first(), due.size, due.get('job', 'j1')]).toEqual([null, 0, null]);
+    expect(due.first()).toBeNull();
+    expect(due.size).toBe(0);
+    expect(due.get('job', 'j1')).toBeNull();
   });
 });

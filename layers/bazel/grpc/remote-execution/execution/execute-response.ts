@@ -134,7 +134,9 @@ function executionMetadata(
   { runner, assignedAt, startedAt, endedAt }: AttemptView,
 ): ExecutedActionMetadata {
   const at = (text: string | null) => timestampFromMs(Date.parse(text ?? assignedAt));
-  const [assigned, started, ended] = [at(assignedAt), at(startedAt), at(endedAt)];
+  const assigned = at(assignedAt);
+  const started = at(startedAt);
+  const ended = at(endedAt);
   return create(ExecutedActionMetadataSchema, {
     worker: runner,
     queuedTimestamp: at(job.submittedAt),

@@ -51,7 +51,8 @@ export function parseManifest(xml: Buffer): Manifest | null {
   let strings: Buffer = Buffer.alloc(0);
   for (let at: number = CHUNK.headerBytes; at < xml.length;) {
     const chunk = xml.subarray(at, (at += xml.readUInt32LE(at + 4)));
-    const [type, body] = [chunk.readUInt16LE(0), chunk.subarray(chunk.readUInt16LE(2))];
+    const type = chunk.readUInt16LE(0);
+    const body = chunk.subarray(chunk.readUInt16LE(2));
     if (type === CHUNK.strings) strings = chunk;
     if (type === CHUNK.element) elements.set(stringAt(strings, body.readUInt32LE(4)), body);
   }

@@ -2,7 +2,9 @@ import { type CaseResult, qualifiedName } from '../../../../../src/testing/test.
 import { appendLine } from '../common/transcript.ts';
 
 const LINE = /^INSTRUMENTATION_(STATUS_CODE|STATUS|RESULT|CODE|FAILED|ABORTED): (.*)$/s;
-const [STARTED, IN_PROGRESS, RESULT_OK] = ['1', '2', '-1'];
+const STARTED = '1';
+const IN_PROGRESS = '2';
+const RESULT_OK = '-1';
 /** The heading of a failure in the summary of JUnit, if it names a class and no method. */
 const FAILED_CLASS = /(?<=^\d+\) )[^\s()]+$/gm;
 /** Any other code ends a test with a failure. */
@@ -49,9 +51,13 @@ export async function parseInstrumentation(
 ): Promise<InstrumentationOutput> {
   const tests: ReportedTest[] = [];
   const latest = new Map<string, ReportedTest>();
-  const [status, result]: [Fields, Fields] = [new Map(), new Map()];
-  const [errors, other] = [{ output: '' }, { output: '' }];
-  let [value, announced, code] = [other, 0, ''];
+  const status: Fields = new Map();
+  const result: Fields = new Map();
+  const errors = { output: '' };
+  const other = { output: '' };
+  let value = other;
+  let announced = 0;
+  let code = '';
   let isAborted = false;
   for await (const line of lines) {
     const [, kind, rest = ''] = LINE.exec(line) ?? [];

@@ -14,7 +14,8 @@ export async function readMarks(lines: AsyncIterable<string>): Promise<readonly 
   for await (const raw of lines) {
     const line = stripVTControlCharacters(raw);
     const { indent, mark, text = '' } = MARKED.exec(line)?.groups ?? {};
-    const [name, summary] = [text.replace(SUFFIX, ''), SUMMARY.exec(line)];
+    const name = text.replace(SUFFIX, '');
+    const summary = SUMMARY.exec(line);
     // Node repeats its failures after the summary.
     const isRepeated = previous.startsWith('test at ');
     previous = line;

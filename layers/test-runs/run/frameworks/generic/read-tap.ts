@@ -28,11 +28,13 @@ const Diagnostics = z.record(z.string(), z.unknown()).catch({});
 /** Reads the Test Anything Protocol with its subtests, also several documents in a row. Null: it is another format. */
 export async function readTap(path: string): Promise<ReportedCases | null> {
   const documents: Level[] = [];
-  let [current, isTap] = [new Level(new Parser()), false];
+  let current = new Level(new Parser());
+  let isTap = false;
   const endDocument = (): void => {
     current.parser.end();
     if (isTap) documents.push(current);
-    [current, isTap] = [new Level(new Parser()), false];
+    current = new Level(new Parser());
+    isTap = false;
   };
   for await (const line of linesIn(path)) {
     if (isTap && (VERSION_LINE.test(line) || (FIRST_LINE.test(line) && current.problem() === null))) endDocument();
@@ -125,6 +127,7 @@ function reasonOf(details: Readonly<Record<string, unknown>>): string {
   const text = [details['message'], details['error']].find((one) => typeof one === 'string');
   if (text !== undefined) return text.trim().replace(/:\n+/, ': ').replace(/\n.*/s, '');
   const show = (value: unknown): string => inspect(value, { breakLength: Infinity, compact: true });
-  const [expected, actual] = [details['expected'] ?? details['wanted'], details['actual'] ?? details['found']];
+  const expected = details['expected'] ?? details['wanted'];
+  const actual = details['actual'] ?? details['found'];
   return expected === undefined && actual === undefined ? 'not ok' : `expected ${show(expected)}, got ${show(actual)}`;
 }

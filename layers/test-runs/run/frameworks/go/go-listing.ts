@@ -32,10 +32,15 @@ ${go.list('-e -find', `package {{.ImportPath}}${FILES.join('')}`)} >"$QUORATE_TE
 
 export async function packagesIn(lines: AsyncIterable<string>, selection: GoSelection): Promise<GoPackages> {
   const packages = new Map<string, Map<string, string>>();
-  let [tests, file, example] = [new Map<string, string>(), '', ''];
+  let tests = new Map<string, string>();
+  let file = '';
+  let example = '';
   for await (const line of lines) {
     if (line.startsWith('package ')) packages.set(line.slice('package '.length), (tests = new Map()));
-    if (line.startsWith('file ')) [file, example] = [line.slice('file '.length), ''];
+    if (line.startsWith('file ')) {
+      file = line.slice('file '.length);
+      example = '';
+    }
     for (const [, name = ''] of line.matchAll(DECLARATION))
       if (name.startsWith('Example')) example = name;
       else if (selection.has(name)) tests.set(name, file);
@@ -95,7 +100,8 @@ function compileAlternatives(pattern: string): readonly Alternative[] {
 
 function splitOutsideOfBrackets(pattern: string, separator: string): readonly string[] {
   const parts: string[] = [];
-  let [start, depth] = [0, 0];
+  let start = 0;
+  let depth = 0;
   for (const { 0: token, index } of pattern.matchAll(/\\.|\[(?:\[:\w+:\]|\\.|[^\]\\])*\]?|./g)) {
     if (token === '(') depth += 1;
     if (token === ')') depth -= 1;

@@ -158,8 +158,11 @@ export async function readSurefireReports(result: StepResult): Promise<Observed>
 }
 
 async function readLog(result: StepResult): Promise<Omit<Observed, 'classes'> & { times: Map<string, number> }> {
-  const [times, running] = [new Map<string, number>(), new Array<string>()];
-  let [hasCrashed, hasFailed, last] = [false, false, ''];
+  const times = new Map<string, number>();
+  const running = new Array<string>();
+  let hasCrashed = false;
+  let hasFailed = false;
+  let last = '';
   for await (const raw of readStepLines(result, 'command.log')) {
     const line = stripVTControlCharacters(raw);
     hasCrashed ||= FORK_FAILURE.test(line);

@@ -138,7 +138,8 @@ async function programsIn(lines: AsyncIterable<string>): Promise<ReadonlyMap<str
 }
 
 async function readProgram({ id, suite }: Test, name: string, result: StepResult): Promise<BatchResults> {
-  const [exitCode, lines] = [await readExitCode(result, name), readStepLines(result, `${name}.log`)];
+  const exitCode = await readExitCode(result, name);
+  const lines = readStepLines(result, `${name}.log`);
   // Each doctest has a process of its own.
   const mayHideError = exitCode !== 0 && !id.endsWith(` ${DOCTESTS}`) && 'inUnit';
   if (exitCode !== null)

@@ -86,7 +86,8 @@ function failure(output: string, exitCode: number): Omit<CaseResult, 'suite' | '
 /** Tests and their children print between a name and its status, so the list of failures at the end decides. */
 async function scan(lines: AsyncIterable<string>): Promise<Output> {
   const read: Output = { started: [], cases: new Map(), all: { output: '' }, ms: null };
-  let [section, listed]: [Case | undefined, Case[] | null] = [undefined, null];
+  let section: Case | undefined = undefined;
+  let listed: Case[] | null = null;
   let unsettled: Case[] = [];
   for await (const raw of lines) {
     const line = stripVTControlCharacters(raw);
@@ -101,10 +102,14 @@ async function scan(lines: AsyncIterable<string>): Promise<Output> {
         if (one.status === null || (isListed && one.status === 'failed')) one.status = 'passed';
       for (const one of listed ?? []) one.status = 'failed';
       read.ms = (read.ms ?? 0) + (Math.round(Number(seconds) * 1000) || 0);
-      [section, listed, unsettled] = [undefined, null, []];
+      section = undefined;
+      listed = null;
+      unsettled = [];
     } else if (line === 'failures:') listed = [];
-    else if (heading !== undefined) [section, listed] = [heading.status === 'passed' ? undefined : heading, null];
-    else if (listed !== null && read.cases.has(line.slice(4))) listed.push(read.cases.get(line.slice(4)) as Case);
+    else if (heading !== undefined) {
+      section = heading.status === 'passed' ? undefined : heading;
+      listed = null;
+    } else if (listed !== null && read.cases.has(line.slice(4))) listed.push(read.cases.get(line.slice(4)) as Case);
     else if (section !== undefined) appendLine(section, line);
     else unsettled.push(...startCase(read, line));
   }

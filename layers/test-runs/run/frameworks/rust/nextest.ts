@@ -62,7 +62,8 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
   const isLimited = LIMITS_THREADS.test(`${command.join(' ')}\n${config}`);
   if (isLimited && !request.needsList)
     throw new NotDivided('its test groups or thread limits would not hold between workers', observer);
-  const [nextest, args] = [shellWords(command.slice(0, at + 1)), withoutFlags(command.slice(at + 2), REPLACED)];
+  const nextest = shellWords(command.slice(0, at + 1));
+  const args = withoutFlags(command.slice(at + 2), REPLACED);
   const list = `${nextest} list -T json ${shellWords(withoutFlags(args, OF_RUN))} >"$QUORATE_TEST_OUT/list"`;
   return {
     name: 'nextest',

@@ -102,7 +102,9 @@ export class CaseDetails {
 
   #case(one: CaseReport, at: number): Markup {
     const { verdict } = one;
-    const [attempts, failed, selector] = [ownAttempts(one), failedAttempts(one).length, quotedSelector(one)];
+    const attempts = ownAttempts(one);
+    const failed = failedAttempts(one).length;
+    const selector = quotedSelector(one);
     const seen = { passed: 0, failed: 0, skipped: 0 };
     const shown = foldAttempts(attempts).filter(
       ([first]) => first && (seen[first.status] += 1) <= SHOWN.outputsPerStatus,

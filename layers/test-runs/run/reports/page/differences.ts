@@ -47,7 +47,8 @@ export function withDifferences(output: string): Content {
     isSide(at) && isSide(at + 1) && styles[at] !== styles[at + 1] && !isSide(at - 1) && !isSide(at + 2);
   let coloured = 0;
   return lines.map((line, at) => {
-    const [style, end] = [styles[at], at === lines.length - 1 ? '' : '\n'];
+    const style = styles[at];
+    const end = at === lines.length - 1 ? '' : '\n';
     if (style === undefined || (coloured += 1) > COLOURED_LINES_MAX) return line + end;
     const other = isPair(at) ? lines[at + 1] : isPair(at - 1) ? lines[at - 1] : undefined;
     return [element('span', { class: style }, other === undefined ? line : withChange(line, other)), end];
@@ -91,9 +92,11 @@ function diffBegunBy(text: string, indent: number, next: string, current: Diff |
 function withChange(line: string, other: string): Content {
   const prefix = PREFIX.exec(line)?.[0] ?? '';
   const wordsOf = (text: string): readonly string[] => text.replace(PREFIX, '').match(/[\p{L}\p{N}\p{M}]+|./gsu) ?? [];
-  const [own, others] = [wordsOf(line), wordsOf(other)];
+  const own = wordsOf(line);
+  const others = wordsOf(other);
   const shortest = Math.min(own.length, others.length);
-  let [head, tail] = [0, 0];
+  let head = 0;
+  let tail = 0;
   while (head < shortest && own[head] === others[head]) head += 1;
   while (head + tail < shortest && own.at(-1 - tail) === others.at(-1 - tail)) tail += 1;
   const end = own.length - tail;

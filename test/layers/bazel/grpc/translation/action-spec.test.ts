@@ -143,7 +143,8 @@ describe('a platform property', () => {
 
   it('for a resource or the queue is not set if it is empty', () => {
     const { resources, queue } = specOf(platform({ cpu: '', memory: '', queue: '' }));
-    expect([resources, queue]).toEqual([undefined, undefined]);
+    expect(resources).toBeUndefined();
+    expect(queue).toBeUndefined();
   });
 
   it.each([
@@ -174,7 +175,8 @@ describe('an action with a container image', () => {
 
   it.each(['', 'none'])('%j runs in none', (value) => {
     const { image, constraints } = specOf(property('container-image', value));
-    expect([image, constraints]).toEqual([undefined, undefined]);
+    expect(image).toBeUndefined();
+    expect(constraints).toBeUndefined();
   });
 
   it('has the network, the user and the credentials that its platform sets', () => {
@@ -193,7 +195,8 @@ describe('an action with a container image', () => {
 
   it('is not run without what is not supported', () => {
     const { network, constraints } = imageWith({ dockerNetwork: 'host', dockerPrivileged: 'true' });
-    expect([network, constraints]).toEqual([undefined, ['dockerNetwork == host', 'dockerPrivileged == true']]);
+    expect(network).toBeUndefined();
+    expect(constraints).toEqual(['dockerNetwork == host', 'dockerPrivileged == true']);
   });
 
   it('needs no sandbox in addition', () => {
@@ -205,17 +208,17 @@ describe('an action with a container image', () => {
 describe('the property isolation', () => {
   it('runs an action in a sandbox', () => {
     const { isolation, network, constraints } = specOf(platform({ isolation: 'sandbox', network: 'none' }));
-    expect([isolation, network, constraints]).toEqual(['sandbox', 'none', undefined]);
+    expect(isolation).toBe('sandbox');
+    expect(network).toBe('none');
+    expect(constraints).toBeUndefined();
   });
 
   it('with another value is a label, as is what only isolated actions can have', () => {
     const { isolation, network, constraints } = specOf(
       platform({ isolation: 'strict', network: 'none', dockerUser: 'a' }),
     );
-    expect([isolation, network, constraints]).toEqual([
-      undefined,
-      undefined,
-      ['isolation == strict', 'network == none', 'dockerUser == a'],
-    ]);
+    expect(isolation).toBeUndefined();
+    expect(network).toBeUndefined();
+    expect(constraints).toEqual(['isolation == strict', 'network == none', 'dockerUser == a']);
   });
 });

@@ -43,7 +43,8 @@ describe('the name of a blob to read', () => {
 describe('the name of an upload', () => {
   it('includes the upload id and may end with additional segments', () => {
     const { upload, instance } = parseUploadResource(`main/uploads/U-1/blobs/${HASH}/12/some/path.txt`);
-    expect([upload, instance]).toEqual(['U-1', 'main']);
+    expect(upload).toBe('U-1');
+    expect(instance).toBe('main');
   });
 
   it('is refused without an upload id', () => {

@@ -156,7 +156,8 @@ describe('the refs of a job', () => {
     git('branch', 'private');
     commit();
     git('tag', '--message', 'New', 'new');
-    const [one, all] = [{ GIT_DEPTH: '1' }, { GIT_DEPTH: '0' }];
+    const one = { GIT_DEPTH: '1' };
+    const all = { GIT_DEPTH: '0' };
     const push = await prepare({ directory: path }, one, all);
     expect(await push.run(REFS, one)).toBe('1 pipelines/ID remotes/origin/main tags/new');
     expect(await push.run(REFS, all)).toBe('2 pipelines/ID remotes/origin/main remotes/origin/other tags/new tags/old');

@@ -86,7 +86,8 @@ async function repository(more: Readonly<Record<string, string>> = {}) {
   };
   change('first');
   project.git('remote', 'add', 'origin', 'https://git.example.org/team/app.git');
-  const [cluster, cache] = [new FakeCluster(), await projectFolder({})];
+  const cluster = new FakeCluster();
+  const cache = await projectFolder({});
 
   /** Uploads as `pipeline run` does. */
   const upload = async (depth: number, { directory = project.path, level = 5 } = {}) => {

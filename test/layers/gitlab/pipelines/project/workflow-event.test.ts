@@ -47,7 +47,8 @@ async function server() {
 
   /** Checks out a ref as the action `checkout` does. @param depth 0: with all branches */
   async function workflow(name: string, ref: string, payload: object, { depth = 0, checkedOut = ref } = {}) {
-    const [clone, temp] = [await projectFolder({}), await projectFolder({})];
+    const clone = await projectFolder({});
+    const temp = await projectFolder({});
     clone.git('init');
     clone.git('remote', 'add', 'origin', 'https://forge.example/git/Team/app');
     const range = depth === 0 ? ['+refs/heads/*:refs/remotes/origin/*'] : [`--depth=${depth}`];
@@ -269,7 +270,8 @@ describe('a bare repository', () => {
 });
 
 it('a shallow clone says that it lacks the previous commit', async () => {
-  const [{ path }, clone] = [await server(), await projectFolder({})];
+  const { path } = await server();
+  const clone = await projectFolder({});
   clone.git('clone', '--depth=1', `file://${path}`, '.');
   const warning = expect.stringMatching(/lacks the previous commit.*--unshallow/);
   expect(await planIn(clone.path, [])).toEqual({ jobs: ALL_JOBS, warnings: [warning] });

@@ -66,7 +66,8 @@ describe('a retry', () => {
   it('makes the failed jobs due, and later stages wait for them', async () => {
     const run = await runOf(STAGES);
     run.end({ a: 'failed', b: 'succeeded' });
-    expect([run.retry(), run.statuses()]).toEqual([['a'], { a: 'ready', b: 'success', c: 'blocked' }]);
+    expect(run.retry()).toEqual(['a']);
+    expect(run.statuses()).toEqual({ a: 'ready', b: 'success', c: 'blocked' });
     run.end({ a: 'succeeded' });
     expect(run.statuses()['c']).toBe('ready');
     expect(() => run.retry()).toThrow('no failed or cancelled job');
@@ -79,7 +80,8 @@ describe('a retry', () => {
     expect(() => run.retry()).toThrow('still being cancelled');
     run.end({ b: 'cancelled' });
     run.group = { ...run.group, state: 'finished' };
-    expect([run.retry(), run.statuses()]).toEqual([['b'], { a: 'success', b: 'ready', c: 'blocked' }]);
+    expect(run.retry()).toEqual(['b']);
+    expect(run.statuses()).toEqual({ a: 'success', b: 'ready', c: 'blocked' });
   });
 
   it('refuses jobs that do not exist or have not ended', async () => {
@@ -99,9 +101,11 @@ describe('a retry', () => {
   it('repeats the failed jobs of a child, or the whole child if its trigger job is named', async () => {
     const run = await runOf(trigger());
     run.end({ t: 'succeeded', 't > x': 'succeeded', 't > y': 'failed' });
-    expect([run.retry(), run.statuses()]).toEqual([['t > y'], { t: 'running', 't > x': 'success', 't > y': 'ready' }]);
+    expect(run.retry()).toEqual(['t > y']);
+    expect(run.statuses()).toEqual({ t: 'running', 't > x': 'success', 't > y': 'ready' });
     run.end({ 't > y': 'failed' });
-    expect([run.retry('t', 't > y'), run.statuses()]).toEqual([['t'], { t: 'ready' }]);
+    expect(run.retry('t', 't > y')).toEqual(['t']);
+    expect(run.statuses()).toEqual({ t: 'ready' });
     run.end({ t: 'succeeded' });
     expect(run.statuses()).toEqual({ t: 'running', 't > x': 'ready', 't > y': 'blocked' });
   });

@@ -102,7 +102,8 @@ describe('the spec of a job', () => {
     ['amd64 arm64', ['arch in (amd64, arm64)'], undefined],
   ])('needs the machine that the tags %s name, if no runner has them', async (tags, constraints, gpu) => {
     const spec = await specOf({ tags: tags.split(' '), variables: { ARCH: 'arm64' } }, [], 'ignore');
-    expect([spec.constraints, spec.resources?.gpu]).toEqual([constraints, gpu]);
+    expect(spec.constraints).toEqual(constraints);
+    expect(spec.resources?.gpu).toEqual(gpu);
   });
 
   it('cannot select a variable by a private one, whose value is unknown', async () => {
@@ -177,7 +178,8 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
       path,
       await specOf({ hooks: { pre_get_sources_script: ['kill $$'] }, script: 'echo deployed' }),
     );
-    expect([status, stdout.includes('deployed')]).toEqual([1, false]);
+    expect(status).toBe(1);
+    expect(stdout.includes('deployed')).toBe(false);
   });
 
   it('gets private values unchanged from several secrets', async () => {
@@ -185,6 +187,7 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
     const { variables, secrets } = concealPrivate(values.map((value, at) => ({ key: `V${at}`, value, private: true })));
     const { path } = await projectFolder({ 'build/a': '' });
     run(path, await specOf({ script: 'printf %s "$V0|$V1|$V2" > seen' }, variables), Object.fromEntries(secrets));
-    expect([secrets.size, readFileSync(join(path, 'builds/project/seen'), 'utf8')]).toEqual([2, values.join('|')]);
+    expect(secrets.size).toBe(2);
+    expect(readFileSync(join(path, 'builds/project/seen'), 'utf8')).toEqual(values.join('|'));
   });
 });

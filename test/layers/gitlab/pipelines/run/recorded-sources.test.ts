@@ -37,12 +37,11 @@ describe('recorded sources', () => {
   it('answer what was read before', async () => {
     const { others, changesSince } = recordedSourcesOf({ recorded: await record(), secrets: [] });
     const project = await others.project('a/b', null);
-    expect([project.commit, await project.paths(), await changesSince('main')]).toEqual([
-      { sha: 'old', ref: 'v1' },
-      ['old'],
-      ['old since main'],
-    ]);
-    expect([await project.read('file'), await project.read('absent')]).toEqual([Buffer.from('old'), null]);
+    expect(project.commit).toEqual({ sha: 'old', ref: 'v1' });
+    expect(await project.paths()).toEqual(['old']);
+    expect(await changesSince('main')).toEqual(['old since main']);
+    expect(await project.read('file')).toEqual(Buffer.from('old'));
+    expect(await project.read('absent')).toBeNull();
   });
 
   it('do not guess what was not read, or was refused', async () => {
@@ -55,6 +54,7 @@ describe('recorded sources', () => {
 
   it('come before the sources of a later command', async () => {
     const { changes } = recordedOr({ recorded: await record() }, sourcesWith('new'));
-    expect([await changes('main'), await changes('other')]).toEqual([['old since main'], ['new since other']]);
+    expect(await changes('main')).toEqual(['old since main']);
+    expect(await changes('other')).toEqual(['new since other']);
   });
 });

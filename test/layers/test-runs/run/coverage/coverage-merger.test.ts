@@ -108,7 +108,8 @@ it.each([
 
 it('writes nothing without coverage', async () => {
   const { notes, path } = await merge('');
-  expect([notes, readdirSync(path)]).toEqual([[], []]);
+  expect(notes).toEqual([]);
+  expect(readdirSync(path)).toEqual([]);
 });
 
 it('returns an event if it cannot write', async () => {

@@ -116,7 +116,9 @@ async function dispatch(
 
 /** Gives the first free device to the oldest request. The first letter of a serial is its ABI and model. */
 function farmOf(...serials: string[]) {
-  const [held, changed, queue] = [new Set<string>(), new Condition(), new Set<{ readonly run: object }>()];
+  const held = new Set<string>();
+  const changed = new Condition();
+  const queue = new Set<{ readonly run: object }>();
   const free = (): string | undefined => serials.find((serial) => !held.has(serial));
   async function take(run: object, signal: AbortSignal): Promise<string> {
     const request = { run };
@@ -164,7 +166,8 @@ describe('shared devices', () => {
   };
 
   it('go to a second run while the first has tests left', async () => {
-    const [farm, stop] = [farmOf('a1'), new AbortController()];
+    const farm = farmOf('a1');
+    const stop = new AbortController();
     const first = farm.start(() => [OK], { repetition: times(1e9), passes: 'all', now: turns(), signal: stop.signal });
     expect(await farm.start(() => [OK])).toBe('passed');
     stop.abort();
@@ -185,7 +188,8 @@ describe('shared devices', () => {
   });
 
   it('are used when they appear later', async () => {
-    const [farm, late] = [farmOf('a1'), Promise.withResolvers<typeof OK>()];
+    const farm = farmOf('a1');
+    const late = Promise.withResolvers<typeof OK>();
     const release = async (): Promise<typeof OK> => (late.resolve(OK), OK);
     const ended = farm.start((serial) => [serial === 'a1' ? () => late.promise : release], { length: 2 });
     farm.serials.push('a2');
@@ -193,21 +197,25 @@ describe('shared devices', () => {
   });
 
   it('add their pool when they appear later', async () => {
-    const [farm, late] = [farmOf('a1'), Promise.withResolvers<typeof OK>()];
+    const farm = farmOf('a1');
+    const late = Promise.withResolvers<typeof OK>();
     const plug = (): Promise<typeof OK> => (farm.serials.push('x1'), late.promise);
     const answersOf = (serial: string): Answer[] => (serial === 'a1' ? [plug] : (late.resolve(OK), [FAILS]));
     expect(await farm.start(answersOf, { pools: ['a'] })).toBe('failed');
   });
 
   it('leave a test and its retries to the type that it is meant for, even if that is busy', async () => {
-    const [farm, tried] = [farmOf('x1'), Promise.withResolvers<typeof OK>()];
+    const farm = farmOf('x1');
+    const tried = Promise.withResolvers<typeof OK>();
     const first = farm.start(() => [() => tried.promise], { usesSerial: (serial) => serial === 'x1' });
     farm.serials.push('a1');
-    const [unsuited, suited] = [vi.fn(async () => UNSUITED), vi.fn(async () => FAILS)];
+    const unsuited = vi.fn(async () => UNSUITED);
+    const suited = vi.fn(async () => FAILS);
     const run = { retries: 2, onEvent: () => tried.resolve(OK) };
     const second = farm.start((serial) => [serial === 'a1' ? unsuited : suited], run);
     expect(await Promise.all([first, second])).toEqual(['passed', 'failed']);
-    expect([unsuited.mock.calls.length, suited.mock.calls.length]).toEqual([1, 3]);
+    expect(unsuited.mock.calls.length).toBe(1);
+    expect(suited.mock.calls.length).toBe(3);
   });
 
   it('skip a test that is meant for none of their types', async () => {
@@ -221,7 +229,8 @@ describe('shared devices', () => {
     const start = (exitCode: number, run: Options = {}) =>
       farmOf('a1', 'x1').start((serial) => [serial === 'a1' ? OK : { exitCode }], { framework, ...run });
     await expect(start(APP_REFUSED)).rejects.toThrow('the installation failed on x1');
-    expect([await start(1), await start(1, { pools: ['a', 'x'] })]).toEqual(['passed', 'incomplete']);
+    expect(await start(1)).toBe('passed');
+    expect(await start(1, { pools: ['a', 'x'] })).toBe('incomplete');
   });
 
   it('run no tests if their serial is excluded', async () => {
@@ -230,7 +239,8 @@ describe('shared devices', () => {
   });
 
   it('are awaited if the only free one cannot install the app', async () => {
-    const [farm, rejected] = [farmOf('a1'), Promise.withResolvers<typeof OK>()];
+    const farm = farmOf('a1');
+    const rejected = Promise.withResolvers<typeof OK>();
     const first = farm.start(() => [() => rejected.promise], { usesSerial: (serial) => serial === 'a1' });
     farm.serials.push('a2');
     const run = { setup: 'install', onEvent: () => rejected.resolve(OK) };
@@ -258,7 +268,8 @@ describe('a refusal of the token', () => {
     await expect(dispatch([unopened, { ...unopened }], options)).rejects.toMatchObject({ status });
     expect(kinds).toEqual([]);
     const [conclusion] = await dispatch([slotOf('a', denied), slotOf('b', denied)], options);
-    expect([conclusion, kinds]).toEqual(['incomplete', ['workerLost']]);
+    expect(conclusion).toBe('incomplete');
+    expect(kinds).toEqual(['workerLost']);
   });
 
   it.each([
@@ -280,7 +291,8 @@ describe('Dispatcher', () => {
     ['two networks', 'free', 'n2', 2],
     ["the user's server", 'served', 'n1', 2],
   ])('gives a port to one worker of each network, with %s', async (_, state, network, count) => {
-    const [used, refused] = [new Set<string>(), new Set<string>()];
+    const used = new Set<string>();
+    const refused = new Set<string>();
     const changed = new Condition();
     const runs = (machine: string) => async (): Promise<Partial<FinishedStep>> => {
       used.add(machine);
@@ -364,7 +376,8 @@ describe('Dispatcher', () => {
   });
 
   it('lets an idle worker take over units, although the batch ends before the claim is answered', async () => {
-    const [claimed, log] = [Promise.withResolvers<void>(), [] as string[]];
+    const claimed = Promise.withResolvers<void>();
+    const log = [] as string[];
     const slow = slotOf('a', () => claimed.promise.then(() => OK));
     const claim = async (first: number, last: number) => {
       claimed.resolve();
@@ -396,14 +409,16 @@ describe('Dispatcher', () => {
   });
 
   it('restores the files of a worker after listing and before a retry', async () => {
-    const [slot, reset] = [slotOf('a', OK, FAILS, OK), vi.fn(async () => undefined)];
+    const slot = slotOf('a', OK, FAILS, OK);
+    const reset = vi.fn(async () => undefined);
     await dispatch([{ ...slot, open: async (...args) => ({ ...(await slot.open(...args)), reset }) }], { length: 2 });
     expect(reset).toHaveBeenCalledTimes(2);
   });
 
   it('fails a command that reports no results, although retries are left', async () => {
     const [conclusion, ...ends] = await dispatch([slotOf('a', CRASHES)], { retries: 500, totalRetries: 500 });
-    expect([conclusion, ends.length]).toEqual(['failed', 100]);
+    expect(conclusion).toBe('failed');
+    expect(ends.length).toBe(100);
   });
 
   it('gives up a worker whose setup hangs', async () => {

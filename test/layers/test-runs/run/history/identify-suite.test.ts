@@ -20,7 +20,8 @@ describe('identifySuite', () => {
   });
 
   it.each(['.', 'api'])('gives %s the same name in a pipeline if there is no origin', async (subfolder) => {
-    const [own, job] = [await projectFolder({ 'api/a': '' }), await projectFolder({ 'api/a': '' })];
+    const own = await projectFolder({ 'api/a': '' });
+    const job = await projectFolder({ 'api/a': '' });
     own.commit();
     await using checkout = await Checkout.open(own.path, null);
     const env = { ...(await eventVariables(checkout, null, {})), CI_PROJECT_DIR: job.path };

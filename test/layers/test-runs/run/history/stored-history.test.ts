@@ -70,7 +70,8 @@ describe('StoredHistory', () => {
 
   it('lists again when segments were merged before it read them', async () => {
     const files = await filled(range(0, 7));
-    let [operations, merging] = [0, Promise.resolve()];
+    let operations = 0;
+    let merging = Promise.resolve();
     const before = () => ((operations += 1) === 2 ? (merging = open(files).append(runAt(7))) : merging);
     expect(timesIn(await open(files, 'main', before).read())).toEqual(range(0, 8));
   });
@@ -83,7 +84,8 @@ describe('StoredHistory', () => {
     const [name = ''] = files.keys();
     files.set(name, { content, writtenAt: Date.now() });
     await filled(range(1, 10), files);
-    expect([timesIn(await open(files).read()), files.has(name)]).toEqual([range(1, 10), stays]);
+    expect(timesIn(await open(files).read())).toEqual(range(1, 10));
+    expect(files.has(name)).toEqual(stays);
   });
 
   it('renews old segments, without the tests that no longer run', async () => {
@@ -92,7 +94,9 @@ describe('StoredHistory', () => {
     for (const file of files.values()) file.writtenAt = 0;
     const later = LIMITS.testHistoryTtlMs + 3;
     const history = await open(await filled([later], files)).read();
-    expect([files.size, timesIn(history), history.samples('tremoved')]).toEqual([1, [1, later], []]);
+    expect(files.size).toBe(1);
+    expect(timesIn(history)).toEqual([1, later]);
+    expect(history.samples('tremoved')).toEqual([]);
   });
 
   it('removes the least recent branch, but not the default one', async () => {

@@ -34,7 +34,8 @@ it('workers get the variables of their job outside of their specs, and its secre
   const request = { root, folder: root, env, command: ['sh'], framework: { name: 'generic' }, jobSecrets };
   const workers = { env: { ASKED: env.ASKED } };
   const files = await findProjectFiles({ ...request, workers, site: 'cluster', signal: new AbortController().signal });
-  expect([files.env, files.unlisted.names]).toEqual([{ CI: 'true' }, ['FLAVOUR', 'DATA', 'ASKED']]);
+  expect(files.env).toEqual({ CI: 'true' });
+  expect(files.unlisted.names).toEqual(['FLAVOUR', 'DATA', 'ASKED']);
   expect(files.unlisted.exports).toContain(`export DATA="$_work"/'project/a'`);
   expect(jobSecrets.mask('a whole secret, a masked value, in a file of the job')).toBe('***, ***, ***');
 });

@@ -357,7 +357,8 @@ describe('a worker on a cluster', () => {
     const packs = paths.filter((path) => /^project\/\.git.*\.pack$/.test(path));
     expect(packs.map((path) => first.paths.includes(path))).toEqual([true, false]);
     const all = await inWorker('cd project; cat .git/config; git cat-file --batch --batch-all-objects');
-    expect([all.includes('https://example.org/r'), all.includes('hunter2')]).toEqual([true, false]);
+    expect(all.includes('https://example.org/r')).toBe(true);
+    expect(all.includes('hunter2')).toBe(false);
   });
 
   it.each([
@@ -376,7 +377,8 @@ describe('a worker on a cluster', () => {
     };
     expect(await objectsAfter('init', 'add .', 'commit -m first', ...adding)).toContain('hunter2');
     const objects = await objectsAfter(...removing);
-    expect([objects.includes('first'), objects.includes('hunter2')]).toEqual([true, false]);
+    expect(objects.includes('first')).toBe(true);
+    expect(objects.includes('hunter2')).toBe(false);
   });
 
   it('names flags that mean something else for a batch', async () => {

@@ -30,7 +30,8 @@ function caseOf(name: string, verdict: Verdict = 'passed', output = 'wrong sum',
 }
 
 async function openCluster(level: 2 | 3 = 3) {
-  const [core, blobs] = [new FakeCore(), new FakeBlobs()];
+  const core = new FakeCore();
+  const blobs = new FakeBlobs();
   core.replica.system({ kind: 'raiseLevel', level: 2 }, { kind: 'raiseLevel', level });
   const { port, ask } = await serve(core, { blobs });
   const client = new QuorateClient({ urls: [`http://127.0.0.1:${port}`] });
@@ -82,7 +83,8 @@ describe('a recorded test run', () => {
     );
     const first = await record(many);
     const listed = await casesOf(first.id, { limit: 1000 });
-    expect([listed.length, new Set(listed.map(({ name }) => name)).size]).toEqual([many.length, many.length]);
+    expect(listed.length).toEqual(many.length);
+    expect(new Set(listed.map(({ name }) => name)).size).toEqual(many.length);
     expect(listed[0]).toMatchObject({ name: 'case 999', attempts: [{ output: 'wrong sum' }] });
     expect(await casesOf(first.id, { search: '#case 11998' })).toMatchObject([{ verdict: 'passed' }]);
     const failed = await casesOf(first.id, { verdict: 'failed', output: 'omit' });
@@ -122,7 +124,8 @@ describe('a recorded test run', () => {
     const { record, casesOf } = await openCluster();
     const { id } = await record([caseOf(`pays[${SECRET}]`, 'failed', '\u0001'.repeat(LIMITS.testOutputLength), 2000)]);
     const [one] = await casesOf(id);
-    expect([one?.name, one!.attempts.length + one!.omittedAttempts!]).toEqual(['pays[***]', 2000]);
+    expect(one?.name).toBe('pays[***]');
+    expect(one!.attempts.length + one!.omittedAttempts!).toBe(2000);
   });
 
   it('serves pages in an origin of their own, other active content as downloads, and no files of the user', async () => {
@@ -139,7 +142,9 @@ describe('a recorded test run', () => {
       'content-type': 'application/octet-stream',
       'content-disposition': 'attachment',
     });
-    expect([reports, png?.headers['content-type'], own?.status]).toEqual([['report.html'], 'image/png', 404]);
+    expect(reports).toEqual(['report.html']);
+    expect(png?.headers['content-type']).toBe('image/png');
+    expect(own?.status).toBe(404);
   });
 
   it('keeps its cases without room for the reports, and its result without room for those', async () => {
@@ -155,7 +160,8 @@ describe('a recorded test run', () => {
 
   it('is left out without a notice below level 3', async () => {
     const { record, notices } = await openCluster(2);
-    expect([await record([caseOf('a')]), notices]).toEqual([undefined, []]);
+    expect(await record([caseOf('a')])).toBeUndefined();
+    expect(notices).toEqual([]);
   });
 
   it.each(['{"suite":1}', 'null', JSON.stringify(caseOf('a', 'failed')), ' '.repeat(LIMITS.testRunChunkBytes + 1)])(

@@ -89,7 +89,8 @@ describe('files and repeated executions', () => {
   };
 
   it('are in JUnit XML as GitLab and Jenkins read them', async () => {
-    const [gitlab, other] = [await write('.'), await write()];
+    const gitlab = await write('.');
+    const other = await write();
     expect(gitlab.read('junit.xml').match(/(?<=\[\[ATTACHMENT\|).*?(?=]])/g)).toEqual([
       'out/a-diff.png',
       'out/a.zip',
@@ -113,7 +114,8 @@ describe('files and repeated executions', () => {
         .filter((name) => name.includes(kind))
         .map((name) => read(`allure-results/${name}`))
         .sort();
-    expect([texts('-result').length, texts('-attachment')]).toEqual([3, ['html', 'png', 'zip']]);
+    expect(texts('-result').length).toBe(3);
+    expect(texts('-attachment')).toEqual(['html', 'png', 'zip']);
     expect(JSON.parse(texts('-result').find((text) => text.includes('draws')) ?? '')).toMatchObject({
       parameters: [{ name: 'selector', value: "-k 'a b'" }],
       attachments: [{ name: 'a.zip' }, { type: 'image/png' }],

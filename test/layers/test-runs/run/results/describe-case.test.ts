@@ -19,7 +19,8 @@ it('quotes a selector so that a shell restores it, in printable characters', () 
 
 it('selects by the id of the test if there is no selector', () => {
   const one = caseOf('a b', 'failed');
-  expect([quotedSelector(one), quotedSelector({ ...one, test: null })]).toEqual(["'cart.py::a b'", null]);
+  expect(quotedSelector(one)).toBe("'cart.py::a b'");
+  expect(quotedSelector({ ...one, test: null })).toBeNull();
 });
 
 it.each([

@@ -92,7 +92,8 @@ it.each([
   ['<html/>', 0, '<html> is not the root of JUnit XML'],
 ])('returns the complete cases of %j', async (xml, count, why) => {
   const { cases, problem } = await read(xml);
-  expect([cases.length, problem]).toEqual([count, `r.xml cannot be read: ${why}`]);
+  expect(cases.length).toEqual(count);
+  expect(problem).toBe(`r.xml cannot be read: ${why}`);
 });
 
 it('reports a missing file', async () => {
@@ -109,7 +110,8 @@ it.each([
   );
   const [one] = (await readJunit(file)).cases;
   expect(one?.output).toMatch(/^firstx+\n.*\nx+last$/);
-  expect([one?.output?.length, one?.message?.length]).toEqual([LIMITS.testOutputLength, 2000]);
+  expect(one?.output?.length).toEqual(LIMITS.testOutputLength);
+  expect(one?.message?.length).toBe(2000);
   const lengths: number[] = [];
   await readXml(file, { open: () => undefined, text: ({ length }) => lengths.push(length) });
   expect(Math.max(...lengths)).toBeLessThan(long.length / 2);

@@ -47,7 +47,9 @@ test.each(['links', 'copies', 'writable copies'])(
     for (const path of SOURCES) {
       const { mode, nlink } = lstatSync(at('project', path));
       const texts = ['project', 'base'].map((folder) => readFileSync(at(folder, path), 'utf8'));
-      expect([mode & 0o777, nlink, texts]).toEqual([0o644, 1, [path, path]]);
+      expect(mode & 0o777).toBe(0o644);
+      expect(nlink).toBe(1);
+      expect(texts).toEqual([path, path]);
     }
     expect(lstatSync(at('base/link')).isSymbolicLink()).toBe(true);
     expect(globSync('**/node_modules', { cwd: at('base') })).toEqual([]);

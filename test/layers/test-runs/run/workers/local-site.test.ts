@@ -16,7 +16,8 @@ import { expectCleanRetries } from '../../../../support/workloads/worker-files.t
 const { signal } = new AbortController();
 
 async function projectOf(files: Readonly<Record<string, string>>) {
-  const [{ path: root }, { path: scratch }] = [await projectFolder(files), await projectFolder({})];
+  const { path: root } = await projectFolder(files);
+  const { path: scratch } = await projectFolder({});
   const notices: string[] = [];
   const open = async (): Promise<readonly [Workspace, Workspace]> => {
     const cleanup = new AsyncDisposableStack();
@@ -87,7 +88,8 @@ describe('a worker without a cluster', () => {
     const inode = 'ls -i node_modules/p/index';
     expect((await run(one, inode)).output).toBe((await run(two, inode)).output);
     await run(one, 'chmod u+w node_modules/p/index; for name in p q; do printf x >node_modules/$name/index; done');
-    expect([read('node_modules/p/index'), read('packages/q/index')]).toEqual(['p', 'q']);
+    expect(read('node_modules/p/index')).toBe('p');
+    expect(read('packages/q/index')).toBe('q');
     expect((await run((await open())[0], 'cat node_modules/*/index')).output).toBe('pq');
     writeFileSync(at('node_modules/p/index'), 'n');
     expect((await run((await open())[0], 'cat node_modules/*/index')).output).toBe('nq');
@@ -130,14 +132,17 @@ describe('a worker without a cluster', () => {
 
   it('gives up the units that its step has not claimed, and returns the files of a stopped step', async () => {
     const { open, scratch } = await projectOf({ a: '' });
-    const [[one], stop] = [await open(), new AbortController()];
+    const [one] = await open();
+    const stop = new AbortController();
     const script = `mkdir "$QUORATE_TEST_IN/claim-1"; echo so far >"$QUORATE_TEST_OUT/r"; : >${scratch}/started; sleep 600`;
     const running = run(one, script, stop.signal);
     await expect.poll(() => existsSync(join(scratch, 'started'))).toBe(true);
     expect(await one.claim(0, 4)).toBe(3);
     stop.abort();
     const { exitCode, folder } = await running;
-    expect([exitCode, readFileSync(join(folder, 'r'), 'utf8'), await one.claim(5, 6)]).toEqual([null, 'so far\n', 0]);
+    expect(exitCode).toBeNull();
+    expect(readFileSync(join(folder, 'r'), 'utf8')).toBe('so far\n');
+    expect(await one.claim(5, 6)).toBe(0);
   });
 });
 
@@ -147,7 +152,8 @@ describe('the files that batches write', () => {
       ['same', 'both', 'edited', 'removed', 'obsolete', 'secret', 'moved/a'].map((name) => [name, 'old']),
     );
     const { at, open, read, returned, scratch } = await projectOf(old);
-    const [workers, files] = [await open(), returned()];
+    const workers = await open();
+    const files = returned();
     writeFileSync(at('edited'), 'mine');
     execFileSync('sh', ['-c', `rm removed; mv moved ${scratch}; ln -s ${scratch}/moved moved`], { cwd: at('.') });
     const script = `mkdir new; for name in same edited removed new/a moved/a; do printf new >$name; done
@@ -168,7 +174,8 @@ printf $QUORATE_TEST_WORKER >both; printf hunter2 >secret; rm obsolete`;
 
   it('become masked attachments, without caches, links and what exceeds the limit', async () => {
     const { at, open, returned, scratch } = await projectOf({ expected: 'e' });
-    const [[one], files] = [await open(), returned()];
+    const [one] = await open();
+    const files = returned();
     const ran = await run(
       one,
       `echo hunter2 >log; printf '\\377' >shot; ln -s expected link; mkdir .pytest_cache; : >.pytest_cache/v
@@ -184,7 +191,8 @@ printf $QUORATE_TEST_WORKER >both; printf hunter2 >secret; rm obsolete`;
       ['shot', 'expected', 'trace'].map((name) => `attachments/1/${name}`),
     );
     expect(collected.attachments).toEqual([{ name: 'log', path: 'attachments/1/log' }]);
-    expect([readFileSync(join(scratch, 'attachments/1/log'), 'utf8'), existsSync(at('log'))]).toEqual(['***\n', false]);
+    expect(readFileSync(join(scratch, 'attachments/1/log'), 'utf8')).toBe('***\n');
+    expect(existsSync(at('log'))).toBe(false);
     expect(await files.finish()).toEqual([
       expect.stringMatching(/testReturnedBytes\): huge$/),
       expect.stringMatching(/not regular files in the project: ..\/listing, link$/),

@@ -14,7 +14,8 @@ list() { (cd "$1" && find -L . -type f | sort); }`;
 /** Its jobs share one cache, and start with the same home folder. */
 async function openMachine() {
   const root = await tempFolder();
-  const [cache, home] = [join(root, 'cache'), join(root, 'home')];
+  const cache = join(root, 'cache');
+  const home = join(root, 'home');
   mkdirSync(cache);
   const startJob = (spec: Omit<JobSpec, 'command'> = {}) => {
     const work = mkdtempSync(join(root, 'job-'));
@@ -61,7 +62,8 @@ it('uses the packages of an image, with what the preparation has added to them',
     for (const one of [path, dirname(path)]) utimesSync(one, 0, 0);
   }
   expect(startJob().run('list "$maven"')).toEqual([]);
-  const [preparer, worker] = [startJob({ image: 'java', outputs: KEPT }), startJob({ image: 'java' })];
+  const preparer = startJob({ image: 'java', outputs: KEPT });
+  const worker = startJob({ image: 'java' });
   preparer.run('add "$maven/b"');
   expect(readdirSync(join(preparer.home, '.gradle'))).toEqual([]);
   cpSync(preparer.home, worker.home, { recursive: true });

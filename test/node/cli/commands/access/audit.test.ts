@@ -43,7 +43,8 @@ it('quorate audit shows who did what in a table, without control characters', as
     '2030-01-01T00:00:00.000Z  token:ci  10.0.0.7  setQueue  queue q3           allowed',
     '2030-01-01T00:00:00.000Z  token:ci  10.0.0.7  setQueue  queue q2           allowed',
   ]);
-  expect([code, stderr]).toEqual([0, 'Showing the first 2; use --limit N to see more\n']);
+  expect(code).toBe(0);
+  expect(stderr).toBe('Showing the first 2; use --limit N to see more\n');
 });
 
 it('quorate audit verify names the first entry that was altered', async () => {

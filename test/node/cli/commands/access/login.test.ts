@@ -50,7 +50,9 @@ describe('quorate login', () => {
     expect((await cli.quorate(['logout'], '', home())).stdout).toBe('logged out\n');
     expect(await readFile(file, 'utf8')).toBe('[]\n');
     const { method, path, headers } = cli.api.requests.at(-1)!;
-    expect([method, path, headers.authorization]).toEqual(['DELETE', '/v1/tokens/self', 'Bearer qt_of_login']);
+    expect(method).toBe('DELETE');
+    expect(path).toBe('/v1/tokens/self');
+    expect(headers.authorization).toBe('Bearer qt_of_login');
     expect((await cli.quorate(['logout'], '', home())).stdout).toBe('you were not logged in\n');
   });
 

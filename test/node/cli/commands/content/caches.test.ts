@@ -24,7 +24,8 @@ async function useCaches() {
   const { port } = await serve(core, { blobs });
   const cache = (...args: readonly string[]) =>
     cli.quorate(['cache', ...args], '', { QUORATE_URL: `http://127.0.0.1:${port}` });
-  const [source, target] = [join(cli.folder, 'source'), join(cli.folder, 'target')];
+  const source = join(cli.folder, 'source');
+  const target = join(cli.folder, 'target');
   await mkdir(join(source, 'empty'), { recursive: true });
   await writeFile(join(source, 'größe "1".txt'), 'content');
   await writeFile(join(source, 'none'), '');
@@ -107,7 +108,8 @@ describe('quorate cache', () => {
       env: cleanEnvironment({ QUORATE_URL: cli.api.url }),
       stdio: ['ignore', 'ignore', 'pipe'],
     });
-    const [exit, stderr] = [once(child, 'exit'), text(child.stderr)];
+    const exit = once(child, 'exit');
+    const stderr = text(child.stderr);
     await begun.promise;
     child.kill('SIGINT');
     expect(await exit).toEqual([130, null]);

@@ -260,10 +260,8 @@ describe('beside a running node', () => {
 
   it('finds no problem in a first admin token that was revoked', async () => {
     const { stdout } = await doctor();
-    expect([linesOf(stdout, 'token'), linesOf(stdout, 'cluster')]).toEqual([
-      '',
-      'skipped: it needs the token of an operator in QUORATE_TOKEN',
-    ]);
+    expect(linesOf(stdout, 'token')).toBe('');
+    expect(linesOf(stdout, 'cluster')).toBe('skipped: it needs the token of an operator in QUORATE_TOKEN');
   });
 
   it('tries the addresses that the next start would add', async () => {
@@ -417,7 +415,8 @@ describe('--bundle', () => {
 
   it('is not written without a log that was named', async () => {
     const { code, stderr } = await doctor(['--bundle', bundle(), '--log', join(cli.folder, 'none')]);
-    expect([code, existsSync(bundle())]).toEqual([1, false]);
+    expect(code).toBe(1);
+    expect(existsSync(bundle())).toBe(false);
     expect(stderr).toContain('no such file');
     expect((await doctor(['--log', 'file'])).code).toBe(2);
   });

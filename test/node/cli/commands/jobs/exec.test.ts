@@ -43,7 +43,8 @@ describe('a command in a job', () => {
     const client = { jobs: { exec: async () => session } };
     const context = fakeContext();
     const request = { ...REQUEST, role: 'job', jobEnded: async () => 3 } as const;
-    expect([await execInJob(context, client, 'id', request), context.terminal.written]).toEqual([3, 'out']);
+    expect(await execInJob(context, client, 'id', request)).toBe(3);
+    expect(context.terminal.written).toBe('out');
   });
 
   it('fails if it ended with its job, although an older machine reports 0', async () => {

@@ -36,7 +36,8 @@ function left(bytes: FakeHandler): FakeHandler {
 describe('quorate get', () => {
   it('keeps the permissions of files', async () => {
     cli.api.handler = left(({ path }, response) => response.end(path.endsWith('app') ? 'run' : 'notes'));
-    const [app, all] = [join(cli.folder, 'app'), join(cli.folder, 'all')];
+    const app = join(cli.folder, 'app');
+    const all = join(cli.folder, 'all');
     expect(await cli.quorate(['get', JOB_ID, 'app', '-o', app])).toMatchObject({ code: 0, stderr: '' });
     expect((await lstat(app)).mode & 0o100).toBe(0o100);
     expect((await cli.quorate(['get', JOB_ID, '-o', all])).code).toBe(0);
@@ -58,7 +59,8 @@ describe('quorate get', () => {
     cli.api.handler = ({ path }, response) =>
       answerJson(response, path.endsWith(JOB_ID) ? job : { items: [], nextCursor: null });
     const { code, stderr } = await cli.quorate(['get', JOB_ID, '-o', join(cli.folder, 'all')]);
-    expect([code, stderr]).toEqual([4, expect.stringContaining('has not ended (wrongState)')]);
+    expect(code).toBe(4);
+    expect(stderr).toEqual(expect.stringContaining('has not ended (wrongState)'));
     expect(await readdir(cli.folder)).toEqual([]);
     expect(await cli.quorate(['get', JOB_ID])).toMatchObject({ code: 0, stderr: expect.stringContaining('not ended') });
   });
@@ -83,7 +85,8 @@ describe('quorate get', () => {
       env: cleanEnvironment({ QUORATE_URL: cli.api.url }),
       stdio: ['ignore', 'ignore', 'pipe'],
     });
-    const [exit, stderr] = [once(child, 'exit'), text(child.stderr)];
+    const exit = once(child, 'exit');
+    const stderr = text(child.stderr);
     await begun.promise;
     child.kill('SIGINT');
     expect(await exit).toEqual([130, null]);

@@ -78,7 +78,8 @@ describe('quorate logs --follow --group', () => {
       return response.end(event('10.0', { kind: 'group', subject: GROUP, at, group: { state: 'finished' } }));
     };
     const { code, stdout, stderr } = await cli.quorate(['logs', '--follow', '--group', GROUP]);
-    expect([code, stderr]).toEqual([0, '']);
+    expect(code).toBe(0);
+    expect(stderr).toBe('');
     const sections = stdout.split(/^(?===> )/m).toSorted();
     expect(sections).toEqual([
       `==> ${JOB_ID} <==\nlog of ${JOB_ID}\n`,
@@ -167,7 +168,8 @@ describe('quorate get --group', () => {
 
   it('reports a file that no job has', async () => {
     const { code, stderr } = await cli.quorate(['get', '--group', GROUP, 'nothing']);
-    expect([code, stderr]).toEqual([4, expect.stringContaining('has the output file nothing (notFound)')]);
+    expect(code).toBe(4);
+    expect(stderr).toEqual(expect.stringContaining('has the output file nothing (notFound)'));
   });
 });
 

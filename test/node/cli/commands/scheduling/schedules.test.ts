@@ -181,7 +181,8 @@ describe('quorate schedule', () => {
   it('triggers one and prints the id of the job alone', async () => {
     answer({ ...FIRING, due: null });
     const { stdout, stderr } = await cli.quorate(['schedule', 'trigger', 'nightly']);
-    expect([stdout, stderr]).toEqual([`${JOB_ID}\n`, '']);
+    expect(stdout).toBe(`${JOB_ID}\n`);
+    expect(stderr).toBe('');
     expect(cli.api.requests[0]).toMatchObject({ method: 'POST', path: '/v1/schedules/nightly/trigger' });
     answer({ ...FIRING, due: null, outcome: 'buffered' });
     expect((await cli.quorate(['schedule', 'trigger', 'nightly'])).stderr).toMatch(

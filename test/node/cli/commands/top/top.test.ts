@@ -55,7 +55,9 @@ describe('quorate top', () => {
   it('takes over the terminal, shows updates, and restores it on q', async () => {
     const { context, terminal, over, shows } = start();
     await shows('nightly');
-    expect([terminal.screen, terminal.cursor, context.keyboard.isRaw]).toEqual(['other', 'hidden', true]);
+    expect(terminal.screen).toBe('other');
+    expect(terminal.cursor).toBe('hidden');
+    expect(context.keyboard.isRaw).toBe(true);
     expect(terminal.lines).toHaveLength(24);
     expect(terminal.lines[23]).toBe('q quit  s sort by name');
     await shows('/s submitted, 0.0/s');
@@ -64,7 +66,9 @@ describe('quorate top', () => {
     await shows('sort by activity');
     context.keyboard.write('q');
     expect(await over).toBe(0);
-    expect([terminal.screen, terminal.cursor, context.keyboard.isRaw]).toEqual(['main', 'shown', false]);
+    expect(terminal.screen).toBe('main');
+    expect(terminal.cursor).toBe('shown');
+    expect(context.keyboard.isRaw).toBe(false);
     expect(context.keyboard.listenerCount('data')).toBe(0);
   });
 
@@ -100,7 +104,9 @@ describe('quorate top', () => {
     await shows('nightly');
     stop(context);
     expect(await over).toBe(code);
-    expect([terminal.screen, terminal.cursor, context.keyboard.isRaw]).toEqual(['main', 'shown', false]);
+    expect(terminal.screen).toBe('main');
+    expect(terminal.cursor).toBe('shown');
+    expect(context.keyboard.isRaw).toBe(false);
   });
 
   it('restores the terminal when the process ends while it is shown', async () => {
@@ -108,7 +114,8 @@ describe('quorate top', () => {
     await shows('nightly');
     context.exit();
     await waitUntil('the main screen', () => (terminal.screen === 'main' ? true : null));
-    expect([terminal.cursor, context.keyboard.isRaw]).toEqual(['shown', false]);
+    expect(terminal.cursor).toBe('shown');
+    expect(context.keyboard.isRaw).toBe(false);
     context.keyboard.write('q');
     await over;
   });
@@ -146,7 +153,8 @@ describe('quorate top', () => {
     await shows('nightly');
     api.handler = (_request, response) => answerProblem(response, 401, 'tokenExpired');
     await expect(over).rejects.toMatchObject({ code: 'tokenExpired' });
-    expect([terminal.screen, terminal.cursor]).toEqual(['main', 'shown']);
+    expect(terminal.screen).toBe('main');
+    expect(terminal.cursor).toBe('shown');
   });
 
   it('leaves the terminal alone if the first request fails', async () => {

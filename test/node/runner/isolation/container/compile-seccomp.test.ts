@@ -28,8 +28,13 @@ test('a profile is compiled to a filter with all of its rules', async () => {
   const filter = await compileSeccomp(profile, await createMakeMemoryFile());
   const decide = (audit: number, number: number, args?: readonly number[]) =>
     runFilter(filter, { audit, number, ...(args && { args }) });
-  expect([decide(x64, 0), decide(x86, 3), decide(x64, 1)]).toEqual(['allow', 'allow', 'ENOSYS']);
-  expect([decide(x64, 165), decide(x86, 21)]).toEqual(['EPERM', 'EPERM']);
-  expect([decide(x64, 135, [8]), decide(x64, 135, [9])]).toEqual(['allow', 'ENOSYS']);
-  expect([decide(x64, 56, [0x11]), decide(x64, 56, [0x10000011])]).toEqual(['allow', 'ENOSYS']);
+  expect(decide(x64, 0)).toBe('allow');
+  expect(decide(x86, 3)).toBe('allow');
+  expect(decide(x64, 1)).toBe('ENOSYS');
+  expect(decide(x64, 165)).toBe('EPERM');
+  expect(decide(x86, 21)).toBe('EPERM');
+  expect(decide(x64, 135, [8])).toBe('allow');
+  expect(decide(x64, 135, [9])).toBe('ENOSYS');
+  expect(decide(x64, 56, [0x11])).toBe('allow');
+  expect(decide(x64, 56, [0x10000011])).toBe('ENOSYS');
 });

@@ -21,7 +21,8 @@ launcher.close();`;
 test('files that only a user of a container can read are counted', needs('containers'), async () => {
   const temp = await tempFolder();
   chmodSync(temp, 0o755);
-  const [place, folder] = [join(temp, 'place'), join(temp, 'folder')];
+  const place = join(temp, 'place');
+  const folder = join(temp, 'folder');
   for (const path of [place, folder, join(folder, 'database')]) mkdirSync(path);
   for (const path of [folder, join(folder, 'database')]) writeFileSync(join(path, 'file'), Buffer.alloc(MIB, 1));
   chownSync(join(folder, 'database'), USER.subordinate, USER.subordinate);

@@ -67,12 +67,14 @@ describe.each(['with', 'without'])('a job in an image, of a node %s root', needs
   });
 
   test('has a folder at /dev even if its image has a link to a folder of the machine there', async () => {
-    const [layer, outside] = [tempDataDir(), tempDataDir()];
+    const layer = tempDataDir();
+    const outside = tempDataDir();
     for (const folder of [layer, outside]) chownSync(folder, uid, uid);
     mkdirSync(join(layer, outside), { recursive: true });
     symlinkSync(outside, join(layer, 'dev'));
     const { lines } = await run({ command: ['ls', '-dF', '/dev'] }, within({ layers: [layer, system] }));
-    expect([lines, readdirSync(outside)]).toEqual([['/dev/'], []]);
+    expect(lines).toEqual(['/dev/']);
+    expect(readdirSync(outside)).toEqual([]);
   });
 
   test('has the volumes of its image and its host name, also with an entrypoint that was reset', async () => {
@@ -100,11 +102,11 @@ describe.each(['with', 'without'])('a job in an image, of a node %s root', needs
       services: [imageOf(system, { ignored: ['Healthcheck'] })],
     };
     const { end, stderr } = await run({ command: ['id'], services }, { isolation: 'image', images });
-    expect([end.outcome, end.reason, stderr]).toEqual([
-      'succeeded',
+    expect(end.outcome).toBe('succeeded');
+    expect(end.reason).toBe(
       'the image test has fields without effect: Healthcheck, StopTimeout; the image db:1 has fields without effect: Healthcheck',
-      '',
-    ]);
+    );
+    expect(stderr).toBe('');
   });
 
   test('gets the stop signal of its image in its first process, and TERM in others of its own command', async () => {
@@ -150,7 +152,9 @@ else { print "ready\\n"; select undef, undef, undef, 0.01 until $got or (-e "/tm
 
   test('keeps its changes to the file system private', async () => {
     const { lines, container } = await run({ command: ['sh', '-c', 'touch /srv/mine /new; ls /srv'] });
-    expect([lines, readdirSync(join(system, 'srv')), existsSync(container)]).toEqual([['mine'], [], false]);
+    expect(lines).toEqual(['mine']);
+    expect(readdirSync(join(system, 'srv'))).toEqual([]);
+    expect(existsSync(container)).toBe(false);
     expect((await run({ command: ['ls', '/srv'] })).lines).toEqual(['']);
     expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain('quorate:');
   });
@@ -159,7 +163,8 @@ else { print "ready\\n"; select undef, undef, undef, 0.01 until $got or (-e "/tm
     const script = `mkdir "/srv/x"; mkdir "/srv/x/y"; mkdir "$ENV{QUORATE_OUTPUTS}/z", 0700;
 chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     const { end, outputs } = await run({ command: ['perl', '-e', script] });
-    expect([end.outcome, lstatSync(join(outputs, 'z')).uid]).toEqual(['succeeded', root === 'with' ? 1234 : uid]);
+    expect(end.outcome).toBe('succeeded');
+    expect(lstatSync(join(outputs, 'z')).uid).toEqual(root === 'with' ? 1234 : uid);
     const { removed } = runnerLayout(runnerRoot(shared().dataDir));
     await until(() => readdirSync(removed).length === 0);
   });
@@ -202,7 +207,8 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
   }
 
   test('reaches its services by name, and they end with it', async () => {
-    const [db, cache] = [serving('data', 5432), serving('fast', 6379)];
+    const db = serving('data', 5432);
+    const cache = serving('fast', 6379);
     const services = [
       // Its higher port is open first.
       { image: 'postgres:16', ...db, command: ['sh', '-c', 'sleep 0.5; exec "$@"', 'sh', ...db.command] },
@@ -315,7 +321,8 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     });
 
     test('leaves neither the control groups nor the network of a privileged service', async () => {
-      const [name, setting] = [`nested-${seconds}`, '/proc/sys/net/ipv4/ip_default_ttl'];
+      const name = `nested-${seconds}`;
+      const setting = '/proc/sys/net/ipv4/ip_default_ttl';
       const nest = `perl -e 'mkdir s/cgroup.procs/${name}/r or die for grep -e, </sys/fs/cgroup/{,[fmp]*/}cgroup.procs>'`;
       expect((await runWithPrivileged(`${nest}; echo 33 >${setting}`, `cat ${setting}`)).lines).toEqual(['33']);
       await expect.poll(() => String(spawnSync('find', ['/sys/fs/cgroup', '-name', name]).stdout)).toBe('');

@@ -20,7 +20,8 @@ function described(driver: string, files: Record<string, readonly string[]>): st
 }
 
 async function setUp() {
-  const [permanent, generated] = [await tempFolder(), await tempFolder()];
+  const permanent = await tempFolder();
+  const generated = await tempFolder();
   const folders = [permanent, generated, join(generated, 'missing')];
   const warnings: string[] = [];
   const warn = ({ problem }: { problem: string }) => void warnings.push(problem);
@@ -60,7 +61,8 @@ test('a name in two files of a folder is reported and not used', async () => {
   generated(described('a', { 0: ['/dev/a'], 1: ['/dev/b'] }));
   generated(described('b', { 0: ['/dev/a'] }), 'other.json');
   generated('{"kind":"example.com/nic","anything":1}', 'network.json');
-  expect([list(), warnings]).toEqual([['1 a'], [expect.stringMatching(/^example.com\/gpu=0 is not used/)]]);
+  expect(list()).toEqual(['1 a']);
+  expect(warnings).toEqual([expect.stringMatching(/^example.com\/gpu=0 is not used/)]);
 });
 
 test.each<[string, object]>([
@@ -72,12 +74,14 @@ test.each<[string, object]>([
 ])('a file is refused for its field %s', async (field, containerEdits) => {
   const { permanent, list, warnings } = await setUp();
   permanent(JSON.stringify({ ...HEAD, devices: [{ name: 'a', containerEdits }] }));
-  expect([list(), warnings]).toEqual([[], [expect.stringContaining(field)]]);
+  expect(list()).toEqual([]);
+  expect(warnings).toEqual([expect.stringContaining(field)]);
 });
 
 test('each GPU is given to one container at a time, also when its description changes', async () => {
   const { permanent, generated, allocator } = await setUp();
-  expect([allocator.take(0), allocator.take(1)]).toEqual([[], null]);
+  expect(allocator.take(0)).toEqual([]);
+  expect(allocator.take(1)).toBeNull();
   permanent(described('old', { 0: ['/dev/a'], 1: ['/dev/b'] }));
   const first = allocator.take(1) ?? [];
   generated(described('new', { 0: ['/dev/b'], 1: ['/dev/a'] }));
@@ -129,7 +133,8 @@ test('a container gets all edits of its GPUs', async () => {
   permanent(SPECIFICATION);
   const user = { name: null, uid: 12, gid: 13, additionalGids: [14], home: '/' };
   const process = processWithGpus({ command: [], cwd: '/', env: { VISIBLE: 'all', A: '1' }, user }, find());
-  expect([process.env, process.user.additionalGids]).toEqual([{ VISIBLE: 'void', A: '1' }, [14, 44]]);
+  expect(process.env).toEqual({ VISIBLE: 'void', A: '1' });
+  expect(process.user.additionalGids).toEqual([14, 44]);
   const memory = { type: 'tmpfs', source: 'tmpfs', destination: '/dev/shm', options: [] };
   const plain = { process: { env: [] }, mounts: [memory], linux: {} };
   expect(configWithGpus(plain, find(), { user, deviceFiles: 'created' })).toEqual({

@@ -3,7 +3,9 @@ import { seccompProgram } from '../../../../../node/runner/isolation/sandbox/san
 import { ARCHITECTURES, runFilter } from '../run-filter.ts';
 
 const { x64: X64, x86: X86, arm64: ARM64 } = ARCHITECTURES;
-const [ALLOW, EPERM, ENOSYS] = ['allow', 'EPERM', 'ENOSYS'];
+const ALLOW = 'allow';
+const EPERM = 'EPERM';
+const ENOSYS = 'ENOSYS';
 
 test.each([
   ['read', 'x64', X64, 0, [], ALLOW],

@@ -56,7 +56,8 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
     const { port } = service.address();
     const first = once(service, 'message');
     const { end, stderr } = await run({ command: ['perl', '-e', LOOPBACK_PROBE, String(port)] });
-    expect([end.outcome, stderr]).toEqual(['succeeded', '']);
+    expect(end.outcome).toBe('succeeded');
+    expect(stderr).toBe('');
     service.send('from the machine', port, '127.0.0.1');
     expect(String((await first)[0])).toBe('from the machine');
   });
@@ -97,7 +98,8 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
     const none = ['Inh', 'Prm', 'Eff', 'Bnd', 'Amb'].map((set) => `Cap${set}:\t0000000000000000`);
     expect(lines).toEqual(['/tmp/x', '/dev/shm/x', 'x', '/quorate/outputs/x', '1', ...none]);
     expect(stderr.match(/Read-only|Permission denied/g)).toHaveLength(6);
-    expect([existsSync(join(work, 'x')), existsSync(join(outputs, 'x'))]).toEqual([true, true]);
+    expect(existsSync(join(work, 'x'))).toBe(true);
+    expect(existsSync(join(outputs, 'x'))).toBe(true);
   });
 
   test('finds its files, variables and standard streams as outside', async () => {
@@ -114,14 +116,18 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
       env: { "it's \\ odd": '$HOME "x" \\n', ODD: "a'b\nc" },
     };
     const { end, lines, stderr, work } = await run(spec, { inputs });
-    expect([end.exitCode, end.signal, end.reason, stderr]).toEqual([3, null, null, 'error\n']);
+    expect(end.exitCode).toBe(3);
+    expect(end.signal).toBeNull();
+    expect(end.reason).toBeNull();
+    expect(stderr).toBe('error\n');
     expect(lines).toEqual(['/quorate/work', "a'b", 'c', `it's \\ odd=$HOME "x" \\n`, 'input', 'from stdin']);
     expect(readFileSync(join(work, 'folder/new'), 'utf8')).toBe('new\n');
   });
 
   test('gets variables that would change the programs which start it', async () => {
     const { end, lines } = await run({ command: ['true'], env: { LD_TRACE_LOADED_OBJECTS: '1' } });
-    expect([end.exitCode, end.reason]).toEqual([0, null]);
+    expect(end.exitCode).toBe(0);
+    expect(end.reason).toBeNull();
     expect(lines.join()).toContain('libc.');
   });
 
@@ -132,9 +138,12 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
     await until(() => existsSync(join(node.layout(key).outputs, 'ready')));
     node.supervisor.stop(key, 'cancelled');
     const { end } = await node.ended(key);
-    expect([end.outcome, end.exitCode, node.output(key)]).toEqual(['cancelled', 7, 'ending\n']);
+    expect(end.outcome).toBe('cancelled');
+    expect(end.exitCode).toBe(7);
+    expect(node.output(key)).toBe('ending\n');
     const killed = await run(script('kill -KILL $$'));
-    expect([killed.end.exitCode, killed.end.signal]).toEqual([null, 'SIGKILL']);
+    expect(killed.end.exitCode).toBeNull();
+    expect(killed.end.signal).toBe('SIGKILL');
     expect(await run({ command: ['no-such-program'] })).toMatchObject({
       end: { exitCode: 127, reason: 'command not found: no-such-program' },
     });
@@ -149,9 +158,11 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
     chmodSync(tools, 0o777);
     writeFileSync(`${tools}/tool`, '#!/bin/sh\necho works; touch "$0.changed"\n', { mode: 0o755 });
     const spec = { command: [`${tools}/tool`] };
-    const [without, added] = [await run(spec), await run(spec, { sandboxPaths: [tools] })];
+    const without = await run(spec);
+    const added = await run(spec, { sandboxPaths: [tools] });
     expect(without.end).toMatchObject({ exitCode: 127, reason: expect.stringContaining('needs --sandbox-path') });
-    expect([added.lines, added.stderr]).toEqual([['works'], expect.stringContaining('Read-only')]);
+    expect(added.lines).toEqual(['works']);
+    expect(added.stderr).toEqual(expect.stringContaining('Read-only'));
   });
 
   test('of a node without root reads none of its private files, and lets others enter it', needs('root'), async () => {
@@ -175,7 +186,8 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
     writeFileSync(join(node.layout(running).work, 'go'), '');
     const later = node.start(script(read), { isolation: 'sandbox' });
     await Promise.all([node.ended(running), node.ended(later)]);
-    expect([node.output(running), node.output(later)]).toEqual(['public\n', 'public\n']);
+    expect(node.output(running)).toBe('public\n');
+    expect(node.output(later)).toBe('public\n');
     await expectSameInside(node);
     await expectPortsInside(node);
   });
@@ -204,7 +216,8 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
     ['outgoing', '127.0.0.1', 3],
     ['outgoing', '127.0.0.2', 3],
   ] as const)('with the network "%s" reaches the job API at %s, but no other server', async (network, host, routes) => {
-    const [api, other] = [await serve(host), await serve(host)];
+    const api = await serve(host);
+    const other = await serve(host);
     const text = `
       connect() { bash -c 'exec 3<>/dev/tcp/$0/$1 && cat <&3' $1 $2; }
       url=\${QUORATE_URL#http://}
@@ -253,7 +266,8 @@ async function expectSameInside(node: ConnectedNode): Promise<void> {
 async function startRunnerWithoutRoot(shared: string): Promise<string> {
   const dataDir = tempDataDir();
   const { root, lockFile } = runnerLayout(runnerRoot(dataDir));
-  const [programs, place] = [join(dataDir, 'programs'), join(dataDir, 'user')];
+  const programs = join(dataDir, 'programs');
+  const place = join(dataDir, 'user');
   for (const folder of [root, programs, place]) mkdirSync(folder);
   for (const folder of [dataDir, root]) chownSync(folder, USER.uid, USER.uid);
   // As newer versions of pasta do, it gives its command another /proc.

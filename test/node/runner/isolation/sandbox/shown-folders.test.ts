@@ -26,9 +26,7 @@ describe.skipIf(process.platform !== 'linux')('the folders that a sandbox sees',
       { path: `${base}/link`, as: 'itself' },
       { path: `${base}/link/data`, as: 'empty' },
     ]);
-    expect([howShown(folders, `${base}/real/tool`), howShown(folders, `${dataDir}/admin.token`)]).toEqual([
-      'itself',
-      null,
-    ]);
+    expect(howShown(folders, `${base}/real/tool`)).toBe('itself');
+    expect(howShown(folders, `${dataDir}/admin.token`)).toBeNull();
   });
 });

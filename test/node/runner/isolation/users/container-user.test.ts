@@ -48,7 +48,9 @@ describe('the users of an image', () => {
   });
 
   it('are those of the topmost layer that has them', () => {
-    const [top, middle, lowest] = [emptySystem(), emptySystem(), emptySystem()];
+    const top = emptySystem();
+    const middle = emptySystem();
+    const lowest = emptySystem();
     const isOpaque = (path: string) => path === `${middle}/etc`;
     const system = { layers: [top, middle, lowest], isOpaque };
     writeFileSync(join(lowest, 'etc/passwd'), 'app:x:1:1::/:\n');
@@ -62,7 +64,8 @@ describe('the users of an image', () => {
   });
 
   it('are not those of a file that an upper layer has removed', needs('root'), () => {
-    const [top, lowest] = [emptySystem(), emptySystem()];
+    const top = emptySystem();
+    const lowest = emptySystem();
     writeFileSync(join(lowest, 'etc/passwd'), 'app:x:1:1::/:\n');
     execFileSync('mknod', [join(top, 'etc/passwd'), 'c', '0', '0']);
     expect(() => findUser({ layers: [top, lowest] }, 'app')).toThrow('the image has no user "app"');

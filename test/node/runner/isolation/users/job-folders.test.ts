@@ -31,7 +31,8 @@ test('a job gets the files of its caches, and no inputs that others use too', ne
 
 test('a link among the inputs of a job leads to no file that is changed or given away', needs('root'), async () => {
   const folder = await temporary();
-  const [work, victim] = [join(folder, 'attempt/work'), join(folder, 'victim')];
+  const work = join(folder, 'attempt/work');
+  const victim = join(folder, 'victim');
   mkdirSync(work, { recursive: true });
   writeFileSync(victim, 'of root');
   writeFileSync(join(work, 'key'), 'key');
@@ -44,7 +45,8 @@ test('a link among the inputs of a job leads to no file that is changed or given
     stdout: 'done\n',
     stderr: '',
   });
-  expect([readFileSync(victim, 'utf8'), statSync(victim).uid]).toEqual(['of root', 0]);
+  expect(readFileSync(victim, 'utf8')).toBe('of root');
+  expect(statSync(victim).uid).toBe(0);
   expect(statSync(join(work, 'key'))).toMatchObject({ uid: 1, gid: 1 });
   expect(statSync(join(folder, 'cached')).uid).toBe(0);
 });

@@ -80,6 +80,8 @@ describe('splitting a batch into its jobs', () => {
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(100 * 1024 * 1024);
     expect(splitter.next()).toBeNull();
     splitter.push(Buffer.from('\n{}\n'));
-    expect([splitter.next(), splitter.next(), splitter.next()]).toEqual([{ kind: 'oversized' }, '{}', null]);
+    expect(splitter.next()).toEqual({ kind: 'oversized' });
+    expect(splitter.next()).toBe('{}');
+    expect(splitter.next()).toBeNull();
   });
 });

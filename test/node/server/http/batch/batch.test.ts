@@ -61,7 +61,8 @@ describe('a batch of lines', () => {
   it('shares a limited number of jobs in flight with other batches, so that single submissions wait less', async () => {
     const core = new FakeCore();
     const submit = core.submitter.submit.bind(core);
-    let [inFlight, most] = [0, 0];
+    let inFlight = 0;
+    let most = 0;
     core.submitter.submit = async (who, items) => {
       most = Math.max(most, (inFlight += items.length));
       await new Promise((resolve) => setTimeout(resolve, 5));

@@ -9,7 +9,8 @@ import { FakeCore } from '../fake-core.ts';
 
 it('requests of hosted runners count as those without a token, unless their headers have a valid one', () => {
   const core = new FakeCore();
-  const [id, secret] = ['0123456789abcdef' as TokenId, 's'.repeat(43)];
+  const id = '0123456789abcdef' as TokenId;
+  const secret = 's'.repeat(43);
   core.replica.system({ kind: 'raiseLevel', level: 2 });
   const runners = { protocol: 'gitlab', labels: {}, maxJobs: 1, waitMs: 0 } as const;
   const token = { id, name: 'fleet', hash: hashSecret(secret), scopes: [], expiresAt: null, runners };
@@ -19,7 +20,8 @@ it('requests of hosted runners count as those without a token, unless their head
   for (const route of httpRoutes({ core, layers: [] })) {
     const groupOf = (headers: Record<string, string>) => admission.enter(route, headers).group;
     expect(groupOf({ 'runner-token': `glrt-${id}_${secret}` })).toBe('hosted');
-    expect([groupOf({ 'job-token': job }), groupOf({ 'private-token': job })]).toEqual(['hosted', 'hosted']);
+    expect(groupOf({ 'job-token': job })).toBe('hosted');
+    expect(groupOf({ 'private-token': job })).toBe('hosted');
     for (const wrong of [`glrt-${id}_${'x'.repeat(43)}`, `qt_${id}_${secret}`, `${job}x`, '']) {
       expect(groupOf({ 'runner-token': wrong })).toBe('publicWrite');
     }

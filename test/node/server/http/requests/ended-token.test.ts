@@ -145,7 +145,8 @@ describe('a member that has lost the quorum', () => {
 
   it('ends a wait with that error, and not with an old state', async () => {
     const { ask, core, loseQuorum } = await setUp();
-    const [job, entered] = [core.addJob(), Promise.withResolvers<void>()];
+    const job = core.addJob();
+    const entered = Promise.withResolvers<void>();
     core.jobs.wait = async (_id, _ms, signal) => {
       entered.resolve();
       await once(signal, 'abort');
@@ -163,7 +164,8 @@ describe('a member that has lost the quorum', () => {
     await loseQuorum();
     await vi.advanceTimersByTimeAsync(DENIED_GRACE_MS);
     const interrupted = (await readReply(await answer)).problem();
-    expect([interrupted.code, interrupted.limit]).toEqual(['timedOut', undefined]);
+    expect(interrupted.code).toBe('timedOut');
+    expect(interrupted.limit).toBeUndefined();
     const refused = (await ask('DELETE', '/v1/tokens/self')).problem();
     expect(refused).toMatchObject({ code: 'noLeader', limit: { name: 'quorumLossMs' } });
   });
@@ -183,8 +185,10 @@ describe('a member that has lost the quorum', () => {
       '/download': 503,
       '/readyz': 503,
     };
-    for (const [path, status] of Object.entries(expected))
-      expect([path, (await ask('GET', path)).status]).toEqual([path, status]);
+    for (const [path, status] of Object.entries(expected)) {
+      expect(path).toEqual(path);
+      expect((await ask('GET', path)).status).toEqual(status);
+    }
   });
 
   it('makes its console leave, and attracts no other', async () => {

@@ -113,7 +113,8 @@ describe('tokens', () => {
     });
     core.replica.system(createToken('token-1', ['jobs:read']));
     const revoked = await ask('DELETE', '/v1/tokens/token-1');
-    expect([revoked.status, revoked.text]).toEqual([204, '']);
+    expect(revoked.status).toBe(204);
+    expect(revoked.text).toBe('');
   });
 
   it('cannot have more scopes than their creator', async () => {

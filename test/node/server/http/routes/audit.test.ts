@@ -80,7 +80,8 @@ it('accepts every action and kind that an entry can have', async () => {
   expect(written.length).toBeGreaterThan(30);
   for (const entry of entries) {
     const query = new URLSearchParams({ action: entry?.action ?? '', kind: entry?.kind || 'job' }).toString();
-    expect([query, (await ask('GET', `/v1/audit?${query}`)).status]).toEqual([query, 200]);
+    expect(query).toEqual(query);
+    expect((await ask('GET', `/v1/audit?${query}`)).status).toBe(200);
   }
 });
 

@@ -93,7 +93,8 @@ describe('POST of many small blobs', () => {
       body: Buffer.concat(texts.map(prefixLength)),
       headers: { 'content-type': 'application/octet-stream' },
     });
-    expect([answer.status, answer.json()]).toEqual([200, { names: texts.map((text) => formatName(nameOf(text))) }]);
+    expect(answer.status).toBe(200);
+    expect(answer.json()).toEqual({ names: texts.map((text) => formatName(nameOf(text))) });
     expect([...blobs.stored.values()]).toEqual(texts);
   });
 
@@ -139,7 +140,9 @@ describe('GET of a blob', () => {
     const { ask, blobs } = await serveBlobs();
     const hash = blobs.add(Buffer.from('0123456789'));
     const answer = await ask('GET', pathOf(hash), { headers: { range: 'bytes=2-4' } });
-    expect([answer.status, answer.text, answer.headers['content-range']]).toEqual([206, '234', 'bytes 2-4/10']);
+    expect(answer.status).toBe(206);
+    expect(answer.text).toBe('234');
+    expect(answer.headers['content-range']).toBe('bytes 2-4/10');
     expect(answer.headers['content-length']).toBe('3');
   });
 
@@ -147,7 +150,8 @@ describe('GET of a blob', () => {
     const { ask, blobs } = await serveBlobs();
     const hash = blobs.add(Buffer.from('0123456789'));
     const answer = await ask('GET', pathOf(hash), { headers: { range: 'bytes=10-' } });
-    expect([answer.status, answer.headers['content-range']]).toEqual([416, 'bytes */10']);
+    expect(answer.status).toBe(416);
+    expect(answer.headers['content-range']).toBe('bytes */10');
     expect(answer.problem().code).toBe('rangeNotSatisfiable');
   });
 
@@ -179,7 +183,9 @@ describe('a conditional request', () => {
     const hash = blobs.add(Buffer.from('0123456789'));
     const sent = Object.entries(headers).map(([name, value]) => [name, value.replace('OWN', own(hash))]);
     const answer = await ask('GET', pathOf(hash), { headers: Object.fromEntries(sent) as Record<string, string> });
-    expect([answer.status, answer.text, answer.headers.etag]).toEqual([status, text, own(hash)]);
+    expect(answer.status).toEqual(status);
+    expect(answer.text).toEqual(text);
+    expect(answer.headers.etag).toEqual(own(hash));
   });
 
   it('is refused when the file is not the expected one, also without a body', async () => {
@@ -196,9 +202,12 @@ describe('HEAD of a blob', () => {
   it('returns the size without the bytes, or 404', async () => {
     const { ask, blobs } = await serveBlobs();
     const answer = await ask('HEAD', pathOf(blobs.add(Buffer.from('0123456789'))));
-    expect([answer.status, answer.headers['content-length'], answer.text]).toEqual([200, '10', '']);
+    expect(answer.status).toBe(200);
+    expect(answer.headers['content-length']).toBe('10');
+    expect(answer.text).toBe('');
     const missing = await ask('HEAD', pathOf('a'.repeat(64)));
-    expect([missing.status, missing.text]).toEqual([404, '']);
+    expect(missing.status).toBe(404);
+    expect(missing.text).toBe('');
   });
 });
 

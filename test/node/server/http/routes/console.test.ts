@@ -44,7 +44,8 @@ describe('the console', () => {
 
     for (const name of ['main-00000000.js', '../index.html', '']) {
       const missing = await ask('GET', `/ui/assets/${name}`);
-      expect([missing.status, missing.headers['cache-control']]).toEqual([404, 'no-store']);
+      expect(missing.status).toBe(404);
+      expect(missing.headers['cache-control']).toBe('no-store');
     }
   });
 

@@ -162,7 +162,8 @@ describe('GET /v1/jobs/ID/exec', () => {
   it('ends the process when the client stops answering pings, although its connection is open', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     onTestFinished(() => void vi.useRealTimers());
-    const [alive, silent] = [await open(), await open(START, { autoPong: false })];
+    const alive = await open();
+    const silent = await open(START, { autoPong: false });
     let silentMs = 0;
     for (; !silent.channel.isClosed; silentMs += EXEC_ALIVE_MS) {
       const pinged = once(alive.socket, 'ping');

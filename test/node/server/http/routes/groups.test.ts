@@ -29,8 +29,10 @@ describe('groups', () => {
   it('are created once per idempotency key', async () => {
     const { ask } = await serve();
     const make = async (json: object) => await ask('POST', '/v1/groups', { json, headers: { 'idempotency-key': 'k' } });
-    const [first, again] = [await make({ name: 'all' }), await make({ project: 'default', name: 'all' })];
-    expect([first.status, again.status]).toEqual([201, 200]);
+    const first = await make({ name: 'all' });
+    const again = await make({ project: 'default', name: 'all' });
+    expect(first.status).toBe(201);
+    expect(again.status).toBe(200);
     expect(again.json()).toEqual(first.json());
     expect(again.headers.location).toBe(first.headers.location);
     expect((await make({ name: 'others' })).problem()).toMatchObject({ status: 409, code: 'idempotencyConflict' });
@@ -70,7 +72,8 @@ describe('groups', () => {
       await ask('POST', path, { json, headers: { 'idempotency-key': 'k' } });
     const first = await submit(`/v1/groups/${GROUP}/jobs`, { command: ['true'] });
     const again = await submit(`/v1/groups/${GROUP}/jobs`, { command: ['true'] });
-    expect([first.status, again.status]).toEqual([201, 200]);
+    expect(first.status).toBe(201);
+    expect(again.status).toBe(200);
     expect(again.json<JobView>().id).toBe(first.json<JobView>().id);
     expect((await submit('/v1/jobs', { command: ['true'], group: GROUP })).status).toBe(200);
     expect((await submit('/v1/jobs', { command: ['true'] })).problem()).toMatchObject({ code: 'idempotencyConflict' });

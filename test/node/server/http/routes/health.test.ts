@@ -24,13 +24,15 @@ describe('health', () => {
     const { ask, core } = await serve();
     core.ready = { ready: false, missing: ['a leader'] };
     const answer = await ask('GET', '/healthz');
-    expect([answer.status, answer.text]).toEqual([200, 'ok\n']);
+    expect(answer.status).toBe(200);
+    expect(answer.text).toBe('ok\n');
   });
 
   it('answers 200 when ready, and otherwise 503 with what is missing', async () => {
     const { ask, core } = await serve();
     const ready = await ask('GET', '/readyz');
-    expect([ready.status, ready.json()]).toEqual([200, { ready: true, missing: [] }]);
+    expect(ready.status).toBe(200);
+    expect(ready.json()).toEqual({ ready: true, missing: [] });
     core.ready = { ready: false, missing: ['a leader', 'a runner session'] };
     const missing = await ask('GET', '/readyz');
     expect(missing.status).toBe(503);

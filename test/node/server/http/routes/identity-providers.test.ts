@@ -22,7 +22,8 @@ function upgraded(): FakeCore {
 it('an identity provider is set, listed and deleted by administrators', async () => {
   const { ask, core } = await serve(upgraded());
   const set = await ask('PUT', PATH, { json: settings });
-  expect([set.status, (await ask('PUT', PATH, { json: settings })).status]).toEqual([201, 200]);
+  expect(set.status).toBe(201);
+  expect((await ask('PUT', PATH, { json: settings })).status).toBe(200);
   const listed = (await ask('GET', '/v1/identity-providers')).json<{ items: readonly unknown[] }>();
   expect(listed.items.map((item) => identityProviderView.strict().parse(item))).toEqual([set.json()]);
   expect(set.json()).toMatchObject({

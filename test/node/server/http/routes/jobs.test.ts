@@ -149,7 +149,8 @@ describe('Idempotency-Key', () => {
     const { ask } = await serve();
     const first = await ask('POST', '/v1/jobs', { json: { command: ['a'], env: { A: '1', B: '2' } }, headers });
     const again = await ask('POST', '/v1/jobs', { body: '{"env":{"B":"2","A":"1"}, "command":["a"]}', headers });
-    expect([first.status, again.status]).toEqual([201, 200]);
+    expect(first.status).toBe(201);
+    expect(again.status).toBe(200);
     expect(again.json<JobView>().id).toBe(first.json<JobView>().id);
   });
 

@@ -207,7 +207,8 @@ describe('the log as events', () => {
   });
 
   it('keeps a character together that is split between two pieces of its stream', async () => {
-    const [first, second] = [Buffer.from('é').subarray(0, 1), Buffer.from('é').subarray(1)];
+    const first = Buffer.from('é').subarray(0, 1);
+    const second = Buffer.from('é').subarray(1);
     const texts = await textsOf(items(event(first), event('between', 'stderr'), event(second), event(first)));
     expect(texts).toEqual(['between', 'é', '\ufffd']);
   });
@@ -270,7 +271,8 @@ describe('a log that is resumed after a disconnect', () => {
   });
 
   it('resumes before a character that was split', async () => {
-    const [first, rest] = [Buffer.from('aä').subarray(0, 2), Buffer.from('aä').subarray(2)];
+    const first = Buffer.from('aä').subarray(0, 2);
+    const rest = Buffer.from('aä').subarray(2);
     const { ask, path } = await serveLogs(() =>
       items({ ...event(first), next }, { ...event(rest), next: { ...next, stdout: 8 } }),
     );

@@ -140,10 +140,8 @@ const KINDS: Readonly<Record<string, Kind>> = {
 
 describe.each([2, 3])('a name that one project has used at level %i', (level) => {
   it.each(Object.entries(KINDS))('is free for another: %s', (_, { create, read }) => {
-    const [first, second] = [
-      { project: 'a', name: 'abc', n: 1 },
-      { project: 'b', name: 'abc', n: 2 },
-    ];
+    const first = { project: 'a', name: 'abc', n: 1 };
+    const second = { project: 'b', name: 'abc', n: 2 };
     const alone = withTeams(3);
     const unused = alone.propose(bearer('b'), create(second));
     const replica = withTeams(level);
@@ -153,9 +151,11 @@ describe.each([2, 3])('a name that one project has used at level %i', (level) =>
 
     replica.system({ kind: 'raiseLevel', level: 3 });
     expect(replica.propose(bearer('b'), create(second))).toEqual(unused);
-    expect([read(replica, first), read(replica, second)]).toEqual([before, read(alone, second)]);
+    expect(read(replica, first)).toEqual(before);
+    expect(read(replica, second)).toEqual(read(alone, second));
     replica.reload();
-    expect([read(replica, first), read(replica, second)]).toEqual([before, read(alone, second)]);
+    expect(read(replica, first)).toEqual(before);
+    expect(read(replica, second)).toEqual(read(alone, second));
   });
 });
 
@@ -164,7 +164,8 @@ describe('schedules of the same name', () => {
     const replica = withTeams(3);
     replica.local(scheduleIn('a', 's', { overlap }), scheduleIn('b', 's', { overlap }));
     replica.local(trigger('a', 's', 1), trigger('b', 's', 2));
-    expect([replica.job(1).state, replica.job(2).state]).toEqual(['queued', 'queued']);
+    expect(replica.job(1).state).toBe('queued');
+    expect(replica.job(2).state).toBe('queued');
     replica.local(trigger('b', 's', 3));
     expect(replica.job(1).state).toBe('queued');
     replica.local(cancel(2));

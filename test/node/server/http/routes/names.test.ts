@@ -156,7 +156,9 @@ describe('the content of a name', () => {
     const { ask, digest } = await serveNames();
     const json = { space: 'cache', name: 'deps', digest, content: 'blob', ...wrong };
     const { status, code, ...problem } = (await ask('POST', '/v1/names', { json })).problem();
-    expect([status, code, problem.field?.split('.')[0]]).toEqual([400, 'invalidRequest', field]);
+    expect(status).toBe(400);
+    expect(code).toBe('invalidRequest');
+    expect(problem.field?.split('.')[0]).toEqual(field);
   });
 
   it('is set and deleted with blobs:write, for caches also with jobs:write, and for images only by the registry', async () => {

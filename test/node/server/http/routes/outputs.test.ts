@@ -15,7 +15,8 @@ async function serveOutputs(files: Readonly<Record<string, string>>, links: Read
   const blobs = new FakeBlobs();
   const entries: TreeEntry[] = Object.entries(files).map(([path, text]) => {
     blobs.add(Buffer.from(text));
-    const [executable, mode] = [path.endsWith('.sh'), path === 'key' ? 0o600 : null];
+    const executable = path.endsWith('.sh');
+    const mode = path === 'key' ? 0o600 : null;
     return { kind: 'file', path, digest: digestOf(Buffer.from(text)), executable, mode };
   });
   for (const [path, target] of Object.entries(links)) entries.push({ kind: 'symlink', path, target });
@@ -87,7 +88,9 @@ describe('the output of a job', () => {
   it('is resumed only while it is the same file', async () => {
     const { ask, path } = await serveOutputs(FILES);
     const asked = await ask('HEAD', `${path}/top`, { headers: { range: 'bytes=2-' } });
-    expect([asked.status, asked.headers['content-length'], asked.text]).toEqual([200, '5', '']);
+    expect(asked.status).toBe(200);
+    expect(asked.headers['content-length']).toBe('5');
+    expect(asked.text).toBe('');
     const rest = { range: 'bytes=2-', 'if-range': asked.headers.etag ?? '' };
     expect((await ask('GET', `${path}/top`, { headers: rest })).text).toBe('ree');
     expect((await ask('GET', `${path}/dist/a`, { headers: rest })).text).toBe('one');
@@ -117,11 +120,13 @@ describe('the output of a job', () => {
     const { ask, blobs, path, tree } = await serveOutputs(FILES);
     blobs.stored.delete(digestOf(Buffer.from('one')).hash);
     const file = await ask('GET', `${path}/dist/a`);
-    expect([file.status, file.json<Problem>().code]).toEqual([410, 'gone']);
+    expect(file.status).toBe(410);
+    expect(file.json<Problem>().code).toBe('gone');
     const other = await serveOutputs(FILES);
     other.blobs.stored.delete(tree.root.hash);
     const list = await other.ask('GET', other.path);
-    expect([list.status, list.json<Problem>().code]).toEqual([410, 'gone']);
+    expect(list.status).toBe(410);
+    expect(list.json<Problem>().code).toBe('gone');
   });
 
   it('is empty for an attempt without outputs', async () => {
@@ -162,9 +167,13 @@ describe('the output of a job', () => {
   it('is read file by file, whole or as a range', async () => {
     const { ask, path } = await serveOutputs(FILES);
     const whole = await ask('GET', `${path}/dist/run.sh`);
-    expect([whole.status, whole.text, whole.headers['content-disposition']]).toEqual([200, 'two', 'attachment']);
+    expect(whole.status).toBe(200);
+    expect(whole.text).toBe('two');
+    expect(whole.headers['content-disposition']).toBe('attachment');
     const part = await ask('GET', `${path}/dist/a`, { headers: { range: 'bytes=1-' } });
-    expect([part.status, part.text, part.headers['content-range']]).toEqual([206, 'ne', 'bytes 1-2/3']);
+    expect(part.status).toBe(206);
+    expect(part.text).toBe('ne');
+    expect(part.headers['content-range']).toBe('bytes 1-2/3');
   });
 
   it('is read by names with any characters', async () => {

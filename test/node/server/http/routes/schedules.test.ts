@@ -37,7 +37,8 @@ describe('schedules', () => {
       ['POST', '/trigger'],
     ] as const) {
       const { status, code } = (await ask(method, `/v1/schedules/nightly${path}`)).problem();
-      expect([status, code]).toEqual([404, 'unknownSchedule']);
+      expect(status).toBe(404);
+      expect(code).toBe('unknownSchedule');
     }
   });
 
@@ -72,7 +73,9 @@ describe('schedules', () => {
   ])('are not created with %j', async (some, code, field) => {
     const { ask, core } = await serve();
     const { status, ...problem } = (await ask('POST', '/v1/schedules', { json: { ...NIGHTLY, ...some } })).problem();
-    expect([status, problem.code, problem.field]).toEqual([400, code, field]);
+    expect(status).toBe(400);
+    expect(problem.code).toEqual(code);
+    expect(problem.field).toEqual(field);
     expect(problem.detail).toContain(field);
     expect(core.called('schedules.create')).toEqual([]);
   });

@@ -11,7 +11,8 @@ describe('secrets', () => {
     const { ask, core } = await serve();
     const first = await ask('POST', '/v1/secrets', { json: token });
     const again = await ask('POST', '/v1/secrets', { json: { ...token, project: 'default' } });
-    expect([first.status, again.status]).toEqual([201, 200]);
+    expect(first.status).toBe(201);
+    expect(again.status).toBe(200);
     expect(secretView.strict().parse(first.json())).toMatchObject({ name: 'TOKEN', project: 'default', state: 'set' });
     const set = { kind: 'setSecret', name: 'TOKEN', project: 'default', sealed: 'sealed default TOKEN 21' };
     expect(core.proposed[0]).toEqual(set);
@@ -53,7 +54,9 @@ describe('secrets', () => {
     core.addToken('writer', ['secrets:write']);
     const as = (name: string) => ({ headers: { authorization: `Bearer ${name}` } });
     const set = async (name: string) => (await ask('POST', '/v1/secrets', { ...as(name), json: token })).status;
-    expect([await set('jobs'), await set('reader'), await set('writer')]).toEqual([403, 403, 201]);
+    expect(await set('jobs')).toBe(403);
+    expect(await set('reader')).toBe(403);
+    expect(await set('writer')).toBe(201);
     expect((await ask('DELETE', '/v1/secrets/TOKEN', as('reader'))).status).toBe(403);
     expect((await ask('GET', '/v1/secrets', as('jobs'))).status).toBe(403);
     expect((await ask('GET', '/v1/secrets', as('reader'))).status).toBe(200);

@@ -54,8 +54,10 @@ describe('the login of a browser', () => {
 
   it('ignores cookies that others have set, also under its name', async () => {
     const { ask, logIn } = await serveTeam();
-    const [own, other] = [(await logIn(KEY)).cookie, (await logIn(OTHER_KEY, {}, 'admin')).cookie];
-    const [[name], [otherName, otherValue]] = [own.split('='), other.split('=')];
+    const own = (await logIn(KEY)).cookie;
+    const other = (await logIn(OTHER_KEY, {}, 'admin')).cookie;
+    const [name] = own.split('=');
+    const [otherName, otherValue] = other.split('=');
     expect(name).not.toBe(otherName);
     const headers = { authorization: `Bearer ${KEY}`, cookie: `${name}=${otherValue}; ${name}=; ${other}; ${own}` };
     expect((await ask('GET', '/v1/tokens/self', { headers })).json()).toMatchObject({ scopes: [] });

@@ -9,7 +9,8 @@ import { testMember } from '../../../../support/test-member.ts';
 const client = { principal: { id: 'nobody', token: null, kind: 'local' }, scopes: [] } as const;
 
 test('a token is recovered only with a new signature for exactly this token by the key of the node', async () => {
-  const [key, other] = [await createNodeKey(), await createNodeKey()];
+  const key = await createNodeKey();
+  const other = await createNodeKey();
   const proposed: Command[] = [];
   const propose = async (_: unknown, commands: readonly Command[]) => {
     proposed.push(...commands);

@@ -16,6 +16,8 @@ it('reports the lengths of a limited number of queues, and the sum of the others
   const values = (await registry.getSingleMetric('quorate_queue_length')?.get())?.values ?? [];
   const lengths = new Map(values.map(({ labels, value }) => [labels['queue'], value]));
   expect(lengths.size).toBe(QUEUE_SERIES + 1);
-  expect([lengths.get('queue-7'), lengths.get('queue-8'), lengths.get('')]).toEqual([1, 11, 2]);
+  expect(lengths.get('queue-7')).toBe(1);
+  expect(lengths.get('queue-8')).toBe(11);
+  expect(lengths.get('')).toBe(2);
   expect([...lengths.values()].reduce((sum, length) => sum + length, 0)).toBe(2 * queues.length);
 });

@@ -102,7 +102,8 @@ function setUpState() {
     loadOf: () => 0,
     inquiry: NO_INQUIRY,
   };
-  const [jobs, submitter] = [new JobService(member, dependencies), new Submitter(member, dependencies)];
+  const jobs = new JobService(member, dependencies);
+  const submitter = new Submitter(member, dependencies);
   const item = (n: number, ...on: readonly number[]) => ({
     id: jobId(n),
     spec: { command: ['true'], dependsOn: on.map((job) => ({ job: jobId(job) })) },
@@ -119,7 +120,8 @@ describe('a job that depends on others', () => {
     const first = submitter.submit(IDENTITY, [item(2, 1), item(3, 2)]);
     const second = submitter.submit(IDENTITY, [item(4, 3, 1)]);
     expect([...(await first), ...(await second)].every(({ ok }) => ok)).toBe(true);
-    expect([barriers(), looked]).toEqual([0, []]);
+    expect(barriers()).toBe(0);
+    expect(looked).toEqual([]);
     expect(replica.job(4)).toMatchObject({ state: 'waiting', missing: [jobId(3), jobId(1)] });
   });
 
@@ -128,7 +130,8 @@ describe('a job that depends on others', () => {
     await submitter.submit(IDENTITY, [item(1)]);
     end(1);
     expect(await submitter.submit(IDENTITY, [item(2, 1)])).toEqual([{ ok: true, id: jobId(2), existed: false }]);
-    expect([barriers(), proposed.length]).toEqual([1, 2]);
+    expect(barriers()).toBe(1);
+    expect(proposed.length).toBe(2);
     expect(replica.job(2).state).toBe('assigned');
   });
 

@@ -116,7 +116,8 @@ describe('JobStore', () => {
 
   it('filters by the runner of the last attempt', async () => {
     const on = (n: number, attempts: object) => ({ ...jobWith(n, ''), ...attempts });
-    const [here, there] = [{ runner: 'here' }, { runner: 'there' }];
+    const here = { runner: 'here' };
+    const there = { runner: 'there' };
     const store = storeOf([
       on(4, { past: [there], current: here }),
       on(3, { past: [here], current: there }),

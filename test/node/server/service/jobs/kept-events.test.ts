@@ -42,7 +42,8 @@ describe('kept events', () => {
     kept.dropBefore(BLOCK_EVENTS + 1);
     expect(vi.getTimerCount()).toBe(2);
     vi.advanceTimersByTime(2 * PACK_AFTER_MS);
-    expect([kept.at(BLOCK_EVENTS), kept.at(BLOCK_EVENTS + 1)]).toEqual([undefined, events[BLOCK_EVENTS + 1]]);
+    expect(kept.at(BLOCK_EVENTS)).toBeUndefined();
+    expect(kept.at(BLOCK_EVENTS + 1)).toEqual(events[BLOCK_EVENTS + 1]);
     kept.dropBefore(kept.end);
     for (const event of events) kept.push(event);
     vi.advanceTimersByTime(2 * PACK_AFTER_MS);
@@ -68,6 +69,7 @@ describe('costs', () => {
     kept.at(1);
     expect(kept.unpacked).toBe(BLOCK_EVENTS + 2 + 5);
     vi.advanceTimersByTime(2 * PACK_AFTER_MS);
-    expect([kept.unpacked, vi.getTimerCount()]).toEqual([3 + 5, 0]);
+    expect(kept.unpacked).toEqual(3 + 5);
+    expect(vi.getTimerCount()).toBe(0);
   });
 });

@@ -82,7 +82,8 @@ describe('ScheduleService', () => {
     const first = await service.list({ limit: 2, cursor: null }, 'stale');
     expect(first.items.map(({ name }) => name)).toEqual(['a', 'b']);
     const second = await service.list({ limit: 2, cursor: first.nextCursor }, 'stale');
-    expect([second.items.map(({ name }) => name), second.nextCursor]).toEqual([['c'], null]);
+    expect(second.items.map(({ name }) => name)).toEqual(['c']);
+    expect(second.nextCursor).toBeNull();
   });
 
   it('reports whether the job of a trigger was submitted or buffered', async () => {

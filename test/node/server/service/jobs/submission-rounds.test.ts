@@ -33,7 +33,8 @@ describe('submissions that wait for earlier ones', () => {
     const { begun, first } = await busy();
     first.resolve('id');
     expect(await first.result).toBe('id');
-    expect([begun, vi.getTimerCount()]).toEqual([['a', 'b'], 0]);
+    expect(begun).toEqual(['a', 'b']);
+    expect(vi.getTimerCount()).toBe(0);
   });
 
   it('begin when one of those fails, which only its caller sees', async () => {

@@ -101,7 +101,8 @@ it('keeps a day, in memory and on disk', async () => {
   for (const end = replica.at + 2 * DAY_MS; replica.at < end; replica.at += 60 * MINUTE_MS) history.sample();
   const { running } = await history.read(ADMIN, { period: 'day' });
   await history.stop();
-  expect([running.length, running.filter((value) => value !== null).length]).toEqual([144, 24]);
+  expect(running.length).toBe(144);
+  expect(running.filter((value) => value !== null).length).toBe(24);
   expect(await readdir(folder)).toHaveLength(25);
 });
 

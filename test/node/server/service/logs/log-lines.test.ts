@@ -85,7 +85,8 @@ describe('the lines of a log', () => {
     const number = fc.integer({ min: 1, max: 35 });
     await fc.assert(
       fc.asyncProperty(texts, number, number, number, async (expected, size, from, limit) => {
-        const [log, lines] = [new FakeLog(), new LogLines({ searchBytes: 10 })];
+        const log = new FakeLog();
+        const lines = new LogLines({ searchBytes: 10 });
         const bytes = Buffer.from(expected.map((text) => `${text}\n`).join(''));
         for (let at = 0; at < bytes.length; at += size) log.write(bytes.subarray(at, at + size));
         expect(await textsOf(log, lines, { from, limit })).toEqual(expected.slice(from - 1, from - 1 + limit));
@@ -105,7 +106,8 @@ describe('the lines of a log', () => {
   });
 
   it('reads only what a running log has gained, and shows its unfinished line', async () => {
-    const [log, lines] = [new FakeLog().write('one\n10%'), new LogLines()];
+    const log = new FakeLog().write('one\n10%');
+    const lines = new LogLines();
     const { numbering } = await lines.outline(log, signal);
     log.write('\r20%').readBytes = 0;
     expect(await lines.outline(log, signal)).toMatchObject({ lineCount: 2, isComplete: false, numbering });
@@ -115,21 +117,24 @@ describe('the lines of a log', () => {
   });
 
   it('starts again when the job has emptied its output', async () => {
-    const [log, lines] = [new FakeLog().write('one\ntwo\n'), new LogLines()];
+    const log = new FakeLog().write('one\ntwo\n');
+    const lines = new LogLines();
     await lines.outline(log, signal);
     log.pieces = [];
     expect(await textsOf(log.write('new\n'), lines)).toEqual(['new']);
   });
 
   it('shows the whole log when it replaces the part that was copied from a lost machine', async () => {
-    const [log, lines] = [new FakeLog().write('one\n').end(), new LogLines()];
+    const log = new FakeLog().write('one\n').end();
+    const lines = new LogLines();
     expect(await textsOf(log, lines)).toEqual(['one']);
     log.write('two\n').isArchived = true;
     expect(await textsOf(log, lines)).toEqual(['one', 'two']);
   });
 
   it('does not take an aborted read for the whole log', async () => {
-    const [log, lines] = [new FakeLog().write('one\n').end(), new LogLines()];
+    const log = new FakeLog().write('one\n').end();
+    const lines = new LogLines();
     await expect(lines.outline(log, AbortSignal.abort())).rejects.toThrow('aborted');
     expect(await textsOf(log.write('two\n'), lines)).toEqual(['one', 'two']);
   });

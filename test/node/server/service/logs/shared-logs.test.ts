@@ -173,7 +173,8 @@ describe('a log with many readers', () => {
   it('restarts from its beginning for all readers when the job truncates it', async () => {
     const { holder, reader, readAll } = setUp();
     holder.write(textOf(2));
-    const [early, late] = [reader(), reader()];
+    const early = reader();
+    const late = reader();
     for (let piece = 0; piece < 2; piece += 1) await early.next();
     const next = early.next();
     await nextTurn();
@@ -183,7 +184,8 @@ describe('a log with many readers', () => {
     holder.end();
     const first = Buffer.from((await next).value?.data ?? []).toString();
     const [rest, all] = await Promise.all([readAll(early), readAll(late)]);
-    expect([first + rest, all]).toEqual([again, textOf(2) + again]);
+    expect(first + rest).toEqual(again);
+    expect(all).toEqual(textOf(2) + again);
   });
 
   it('reports a failure to all waiting readers, and is fetched again for the next', async () => {

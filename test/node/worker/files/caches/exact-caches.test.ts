@@ -190,7 +190,8 @@ describe('the folder of a cache', () => {
       await run(script);
       isStored.push(fake.stored.has(lost));
     }
-    expect([isStored, counts().fetches]).toEqual([[false, true], 0]);
+    expect(isStored).toEqual([false, true]);
+    expect(counts().fetches).toBe(0);
   });
 
   it.each([

@@ -33,7 +33,8 @@ it('continues with the connection that has replaced the first, and closes one th
   const opened = [connection(), connection(), connection()];
   opened.forEach((one, at) => attempts[at]!.resolve(one));
   expect(await next).toBe(opened[0]);
-  expect([addresses.current.base, dialer.hasOthers]).toEqual(['http://one.test', true]);
+  expect(addresses.current.base).toBe('http://one.test');
+  expect(dialer.hasOthers).toBe(true);
   expect(await dialer.next()).toBe(opened[1]);
   expect(addresses.current.base).toBe('http://two.test');
   await vi.advanceTimersByTimeAsync(5_000);

@@ -15,13 +15,17 @@ function packOf(ids: Iterable<string>, isInHistory = true): Candidate {
 
 test('a pack with an unwanted object is reused only if that is in the history of the commit', () => {
   const wanted = new Set('abcdef');
-  const [own, foreign, exact] = [packOf('abx'), packOf('cdy', false), packOf('e', false)];
+  const own = packOf('abx');
+  const foreign = packOf('cdy', false);
+  const exact = packOf('e', false);
   const choice = chooseStoredPacks([own, foreign, exact], wanted);
   expect(choice).toEqual({ reused: [own, exact], obsolete: [], remaining: new Set('cdf') });
 });
 
 test('a pack is obsolete if most of it is unwanted or in a larger pack', () => {
-  const [large, covered, outdated] = [packOf('abcd'), packOf('abe'), packOf('fxy')];
+  const large = packOf('abcd');
+  const covered = packOf('abe');
+  const outdated = packOf('fxy');
   const choice = chooseStoredPacks([covered, outdated, large], new Set('abcdef'));
   expect(choice).toEqual({ reused: [large], obsolete: [covered, outdated], remaining: new Set('ef') });
 });

@@ -133,7 +133,8 @@ describe('Android tests through adb', needs('adb'), () => {
   it('find nothing of an earlier run, even if the device was booting in between', async () => {
     const { device, run } = await onDevice({ 'A#a': 'pass' }, { programs: FILE_PROGRAMS });
     await run({ pushedFiles: [{ path: 'fixture', root: 'LOCAL_TMP' }] });
-    const [pm, next] = [device.programs['pm']!, { outputs: [{ testApplication: 'library.apk' }] }];
+    const pm = device.programs['pm']!;
+    const next = { outputs: [{ testApplication: 'library.apk' }] };
     device.programs['pm'] = ({ writeError }) => writeError("cmd: Can't find service: package\n");
     await expect(run(next)).rejects.toThrow('cannot be removed');
     device.programs['pm'] = pm;

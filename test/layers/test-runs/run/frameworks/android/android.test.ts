@@ -136,7 +136,8 @@ describe('the tests of an APK', () => {
     });
     const kept = async (settings: Partial<AndroidSettings>) =>
       filter!((await open(ran('a[0]') + ran('b[0]') + DONE, {}, settings)).tests).map(({ name }) => name);
-    expect([await kept({}), await kept({ listingArgs: {} })]).toEqual([['a[0]'], ['b[0]']]);
+    expect(await kept({})).toEqual(['a[0]']);
+    expect(await kept({ listingArgs: {} })).toEqual(['b[0]']);
   });
 
   it('run with their class if only another device knows their parameters', async () => {

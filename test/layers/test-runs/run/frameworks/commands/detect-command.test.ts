@@ -39,13 +39,15 @@ describe('a whole command', () => {
 
   test('counts as a failure of its own only if no case fails', async () => {
     const suite = await suiteOf({ t: 'echo 1..1; echo not ok 1 $NAME; exit 1' }, ['NAME=a', 'sh', 't']);
-    const [[whole], { results }] = [await suite.list(), await suite.run()];
+    const [whole] = await suite.list();
+    const { results } = await suite.run();
     const runs = Array.from(results.values(), (result) => ({ ...result, batch: 0 }));
     const verdictsWith = (quarantined: string) =>
       judge(whole!, '', runs, { passes: 'any', isQuarantined: (_, { name }) => name === quarantined }).map(
         ({ verdict }) => verdict,
       );
-    expect([verdictsWith(''), verdictsWith('a')]).toEqual([['failed'], ['quarantined', 'failed']]);
+    expect(verdictsWith('')).toEqual(['failed']);
+    expect(verdictsWith('a')).toEqual(['quarantined', 'failed']);
   });
 });
 

@@ -56,7 +56,8 @@ test.each([
 test('counts a test that was not listed, and leaves those open that -failfast has prevented', async () => {
   const events = 'run Other, fail Other, > FAIL, fail ';
   const all = await read(['A', 'B'], events);
-  expect([casesOf(all), all.results.size]).toEqual([['m#Other failed'], 2]);
+  expect(casesOf(all)).toEqual(['m#Other failed']);
+  expect(all.results.size).toBe(2);
   expect((await read(['A', 'B'], events, 'go test -failfast')).results.size).toBe(1);
 });
 

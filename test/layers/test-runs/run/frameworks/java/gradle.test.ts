@@ -34,7 +34,8 @@ test('reads the cases of each class, and accepts classes without any', async () 
 test('names the class that hangs or crashes', async () => {
   const events = [...CLASS_A, { owner: 'p.B', kind: 'started' }];
   const { results, unfinished } = await read(null, events);
-  expect([[...results.keys()], unfinished]).toEqual([['p.A'], { test: 'p.B' }]);
+  expect([...results.keys()]).toEqual(['p.A']);
+  expect(unfinished).toEqual({ test: 'p.B' });
   const crash = "Process 'Gradle Test Executor 1' finished with non-zero exit value 3";
   expect(casesOf(await read(1, events, crash))).toEqual([
     'p.A$In#m() failed',

@@ -46,10 +46,8 @@ test('counts the classes of other batches only as members of a suite class', asy
 
 test('reports a failed hook, which may hide the failures of later modules', async () => {
   const { results, mayHideError } = await read(1, { 'selected-1/TEST-p.A.xml': FAILED_HOOK });
-  expect([results.get('p.A')?.cases, mayHideError]).toMatchObject([
-    [{ name: 'p.A', outside: true }, { isSummary: true }],
-    true,
-  ]);
+  expect(results.get('p.A')?.cases).toMatchObject([{ name: 'p.A', outside: true }, { isSummary: true }]);
+  expect(mayHideError).toBe(true);
 });
 
 test('doubts a continued build, and can omit its failed methods', async () => {
@@ -64,7 +62,8 @@ test('names the class that hangs or crashes', async () => {
   const log = `${LOG}[INFO] Running p.B\n`;
   const files = { 'selected-1/TEST-p.A.xml': PASSED, 'command.log': log };
   const hung = await read(null, files);
-  expect([[...hung.results.keys()], hung.unfinished]).toEqual([['p.A'], { test: 'p.B' }]);
+  expect([...hung.results.keys()]).toEqual(['p.A']);
+  expect(hung.unfinished).toEqual({ test: 'p.B' });
   expect(hung.mayHideError).toBe(true);
   const crash = '[ERROR] The forked VM terminated without properly saying goodbye. VM crash or System.exit called?';
   expect(casesOf(await read(1, { ...files, 'command.log': log + crash }))).toEqual([

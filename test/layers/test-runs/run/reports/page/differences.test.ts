@@ -91,5 +91,6 @@ it('marks the words that differ in a pair of lines, as text', () => {
 
 it('colours a limited number of lines, and keeps all text', () => {
   const output = `@@ -1 +1 @@\n${'-a\n+b\n'.repeat(2000)}`;
-  expect([htmlOf(output).match(/<span/g)?.length, htmlOf(output).replaceAll(/<.*?>/g, '')]).toEqual([1000, output]);
+  expect(htmlOf(output).match(/<span/g)?.length).toBe(1000);
+  expect(htmlOf(output).replaceAll(/<.*?>/g, '')).toEqual(output);
 });
