@@ -12,6 +12,11 @@ export interface Refusal {
   readonly limit?: NonNullable<RejectionDetails['limit']>;
 }
 
+/** Distinguishes a refusal from the value that a function returns otherwise, which never has `ok: false`. */
+export function isRefusal(result: object | null): result is Refusal {
+  return result !== null && 'ok' in result && result.ok === false;
+}
+
 export function refuse(code: RejectionCode, message: string, field?: string): Refusal {
   return field === undefined ? { ok: false, code, message } : { ok: false, code, message, field };
 }

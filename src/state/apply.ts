@@ -1,5 +1,5 @@
 import { Rejection } from '../base/errors.ts';
-import { type Refusal, refuse } from '../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../base/refusal.ts';
 import type { ChangeEvent } from './tables/change-event.ts';
 import { ChangeSet, type CommandResult } from './tables/change-set.ts';
 import { isTime } from '../base/checks.ts';
@@ -73,8 +73,8 @@ function applyProposal(changes: ChangeSet, proposal: Proposal): readonly Command
   const status = classifyProposal(record, sequence);
   if (status === 'forgotten') return null;
   const caller = identify(state, principal, now.at);
-  if (status === 'repeated') return 'code' in caller ? null : repeatedResults(state, commands, caller);
-  const results = 'code' in caller ? commands.map(() => caller) : applyCommands(changes, proposal, caller);
+  if (status === 'repeated') return isRefusal(caller) ? null : repeatedResults(state, commands, caller);
+  const results = isRefusal(caller) ? commands.map(() => caller) : applyCommands(changes, proposal, caller);
   const outcome = results.every(({ ok }) => ok) ? 'taken' : 'refusing';
   changes.put(state.proposers, origin, noteApplied(record, sequence, outcome, now.index));
   return results;
@@ -92,7 +92,7 @@ function applyCommands(changes: ChangeSet, { commands, principal }: Proposal, ca
     }
     const founding = !hadCluster && state.cluster !== null ? 'founding' : 'founded';
     const acting = authorize(state, caller, definition, command, founding);
-    if ('code' in acting) return acting;
+    if (isRefusal(acting)) return acting;
     const refusal = refuseBelow(neededLevel(state, command), state);
     if (refusal !== null) return refusal;
     const described = describeCommand(state, definition, command, caller);
@@ -125,7 +125,7 @@ function authorize(
   if (refusal === null) return caller;
   if (caller.kind !== 'job' || caller.access === undefined) return refusal;
   const plain = authorize(state, withoutAccess(caller.job), definition, command, founding);
-  return 'code' in plain ? refusal : plain;
+  return isRefusal(plain) ? refusal : plain;
 }
 
 /** A job may do with its own token only what the definition of the command allows it. */

@@ -4,7 +4,7 @@ import type { Job } from '../../src/jobs/job.ts';
 import { assignJob, endJob, submitJob } from '../../src/jobs/lifecycle.ts';
 import { planOf } from '../../src/jobs/plan.ts';
 import type { JobSpec } from '../../src/jobs/spec.ts';
-import type { Refusal } from '../../src/base/refusal.ts';
+import { isRefusal, type Refusal } from '../../src/base/refusal.ts';
 import { followOn } from '../../src/scheduling/follow-on.ts';
 import { loadBeyondJobs, type LoadOf } from '../../src/scheduling/measured-load.ts';
 import { schedule } from '../../src/scheduling/place.ts';
@@ -127,7 +127,7 @@ function assignAll(state: ClusterState, commands: readonly Extract<Command, { ki
 }
 
 function put(changes: ChangeSet, before: Job, after: Job | Refusal): void {
-  if ('code' in after) throw new Error(after.message);
+  if (isRefusal(after)) throw new Error(after.message);
   changes.putJob(before, after);
 }
 

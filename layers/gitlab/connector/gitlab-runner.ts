@@ -8,6 +8,7 @@ import type { JobId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import { shorten } from '../../../src/base/text.ts';
+import { isRefusal } from '../../../src/base/refusal.ts';
 import { type GitlabConnection, gitlabJobKey, jobFactsName } from '../rules/connection.ts';
 import { whyInfeasible } from '../../../src/matching/infeasible.ts';
 import { demandOverLimit, identify } from '../../../src/state/index.ts';
@@ -193,7 +194,7 @@ export class GitlabRunner implements Duty {
     // The clock of the state stands still while nothing happens.
     const now = Math.max(state.cluster?.clock ?? 0, Date.now());
     const identity = identify(state, owner, now);
-    if ('code' in identity) {
+    if (isRefusal(identity)) {
       throw new GitlabUnavailable(
         `the token that connected it is not valid any more: connect it again (${identity.message})`,
       );

@@ -4,6 +4,7 @@ import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { isRefusal } from '../../../src/base/refusal.ts';
 import { isFinal } from '../../../src/jobs/job.ts';
 import { CHILD_LABEL, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import { type ChangeEvent, identify } from '../../../src/state/index.ts';
@@ -181,7 +182,7 @@ export class PipelineController {
     const { owner } = this.pipeline;
     // The clock of the state stands still while nothing happens.
     const caller = identify(state, owner, Math.max(state.cluster?.clock ?? 0, Date.now()));
-    if (!('code' in caller)) return null;
+    if (!isRefusal(caller)) return null;
     return `its owner ${owner.id} ${caller.code === 'tokenExpired' ? 'has expired' : 'was revoked'}`;
   }
 

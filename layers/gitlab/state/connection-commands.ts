@@ -16,7 +16,7 @@ import {
   textOf,
 } from '../../../src/base/checks.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { type Refusal, refuse } from '../../../src/base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../../src/base/refusal.ts';
 import { type GitlabConnection, type GitlabJob, gitlabJobKey } from '../rules/connection.ts';
 import { isPrivileged } from '../../../src/jobs/isolation.ts';
 import { DEFAULT_NAME, DEFAULT_PRIORITY } from '../../../src/jobs/plan.ts';
@@ -192,14 +192,14 @@ export const submitGitlabJob = defineLogCommand({
     const { job } = known;
     if (known.project !== null) return { ok: true, existed: true, job };
     const caller = identify(state, connection.owner, now.at);
-    if ('code' in caller) return caller;
+    if (isRefusal(caller)) return caller;
     const submission = { kind: 'submit', id: job, spec: command.spec, placement: null, idempotency: null } as const;
     const forbidden = permit(state, caller, submit, submission, 'founded');
     if (forbidden !== null) return forbidden;
     // That right belongs to the connection. Its owner is an administrator, whose jobs have no other limits.
     const ifPrivileged: LimitedJob | Refusal = connection.privileged ? { spec: command.spec } : PRIVILEGED_BY_SERVER;
     const limited = isPrivileged(command.spec) ? ifPrivileged : limitJob(caller, command.spec);
-    if ('code' in limited) return limited;
+    if (isRefusal(limited)) return limited;
     if (state.jobs.has(job)) return refuse('conflict', 'the id is already in use');
     const { spec, limits = connectionLimits(connection) } = limited;
     const { project = DEFAULT_NAME } = spec;

@@ -19,7 +19,7 @@ import {
   textOf,
 } from '../../../src/base/checks.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { type Refusal, refuse } from '../../../src/base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../../src/base/refusal.ts';
 import { nameKey, PIPELINE_SPACE } from '../../../src/content/content-name.ts';
 import { closeGroup, createGroup } from '../../../src/jobs/group.ts';
 import {
@@ -106,17 +106,17 @@ export const createPipeline = defineLogCommand({
     const { id, spec, secrets, idempotency, title, sources } = command;
     const { project, name, record, origin, commit, ref, source } = spec;
     const owner = ownerFor(state, caller);
-    if ('code' in owner) return owner;
+    if (isRefusal(owner)) return owner;
     const known = knownRequest(state, idempotency, caller, 'group');
     if (known !== null) return known;
     if (state.groups.has(id)) return refuse('conflict', 'the id is already in use');
     const taken = secrets.find((secret) => state.secrets.has(secretKey({ project, name: secret.name })));
     if (taken !== undefined) return refuse('conflict', `secrets: the name ${taken.name} is already in use`, 'secrets');
     const starter = linkToStarter(state, caller, spec.job);
-    if ('code' in starter) return starter;
+    if (isRefusal(starter)) return starter;
     const secretBytes = secrets.reduce((sum, { sealed }) => sum + sealed.length, 0);
     const removed = roomForPipeline(state, project, secretBytes);
-    if ('code' in removed) return removed;
+    if (isRefusal(removed)) return removed;
     const refusal = noteRequest(changes, idempotency, caller, { group: id }, project);
     if (refusal !== null) return refusal;
 
@@ -182,7 +182,7 @@ export const notePipeline = defineLogCommand({
   apply(changes, { id, epoch, asOf, status, counts, problem }) {
     const { state, now } = changes;
     const found = findPipeline(state, id);
-    if ('code' in found) return found;
+    if (isRefusal(found)) return found;
     const {
       pipeline: { isEstimate, ...pipeline },
       group,
@@ -215,7 +215,7 @@ export const cancelPipeline = defineLogCommand({
   audit: ({ id }) => ({ action: 'cancelPipeline', kind: 'pipeline', objects: [id] }),
   apply(changes, { id }, { id: by }) {
     const found = findPipeline(changes.state, id);
-    if ('code' in found) return found;
+    if (isRefusal(found)) return found;
     const { pipeline, group } = found;
     if (!isFinished(pipeline) || group.state !== 'finished') changes.cancelGroup(group, by);
     else if (group.cancelled === null) return refuse('alreadyFinal', `the pipeline has ended: ${pipeline.status}`);
@@ -250,7 +250,7 @@ export const resumePipeline = defineLogCommand({
     const { state, now } = changes;
     const { id, ifEnded, decisions } = command;
     const owner = ownerFor(state, caller);
-    if ('code' in owner) return owner;
+    if (isRefusal(owner)) return owner;
     const known = state.of(GitlabTables).pipelines.get(id);
     const runs = ifEnded === 'reopen' || decisions !== undefined || known?.status === 'running';
     const refusal =
@@ -308,7 +308,7 @@ function adoptGroup(
     .filter(({ partOf }) => partOf === undefined);
   const secretBytes = secrets.reduce((sum, { sealed }) => sum + (sealed?.length ?? 0), 0);
   const removed = roomForPipeline(state, project, secretBytes);
-  if ('code' in removed) return removed;
+  if (isRefusal(removed)) return removed;
 
   for (const old of removed) removePipeline(changes, old.id);
   for (const secret of secrets) changes.put(state.secrets, secretKey(secret), { ...secret, partOf: 'pipeline' });

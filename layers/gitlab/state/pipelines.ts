@@ -2,7 +2,7 @@ import type { Principal } from '../../../src/access/auth.ts';
 import { secretKey } from '../../../src/access/secret.ts';
 import type { GroupId, JobId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
+import { isRefusal, type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
 import { holderOf, type Holding } from '../../../src/base/shares.ts';
 import { type Group, reopenGroup, unfinishedOf } from '../../../src/jobs/group.ts';
 import type { UnfinishedJob } from '../../../src/jobs/job.ts';
@@ -74,7 +74,7 @@ export function prepareRetry(
   owner: Principal | Refusal,
 ): PreparedChange | Refusal | null {
   if (id === null || parent !== null || !state.of(GitlabTables).pipelines.has(id)) return null;
-  if ('code' in owner) return owner;
+  if (isRefusal(owner)) return owner;
   const refusal = refuseReopening(state, id) ?? refuseWaking(state, id);
   return refusal ?? { carryOut: (changes) => reopenPipeline(changes, id, owner) };
 }
@@ -82,7 +82,7 @@ export function prepareRetry(
 /** Lets the jobs start that have not run yet. `refuseReopening` must have allowed it. */
 export function reopenPipeline(changes: ChangeSet, id: GroupId, owner: Principal): void {
   const found = findPipeline(changes.state, id);
-  if ('code' in found) return;
+  if (isRefusal(found)) return;
   changes.putGroup(reopenGroup(found.group, changes.now));
   putPipeline(changes, { ...wokenPipeline(found.pipeline), owner });
 }
@@ -91,7 +91,7 @@ export function reopenPipeline(changes: ChangeSet, id: GroupId, owner: Principal
 export function removePipeline(changes: ChangeSet, id: GroupId): void {
   const { groups, secrets } = changes.state;
   const found = findPipeline(changes.state, id);
-  if ('code' in found) return;
+  if (isRefusal(found)) return;
   const { project, secrets: names } = found.pipeline;
   for (const name of names) changes.put(secrets, secretKey({ project, name }), null);
   changes.put(changes.state.of(GitlabTables).pipelines, id, null);
@@ -108,11 +108,11 @@ export function roomForPipeline(state: ClusterState, project: string, secretByte
   const busy = refuseOverShare(state, 'runningPipelines', [project, 1]);
   if (busy !== null) return busy;
   const forRecord = roomIn(state, 'pipelines', [project, 1], () => 1);
-  if ('code' in forRecord || secretBytes === 0) return forRecord;
+  if (isRefusal(forRecord) || secretBytes === 0) return forRecord;
   const forSecrets = roomIn(state, 'pipelineSecretBytes', [project, secretBytes], (one) =>
     countSecretBytes(state, one),
   );
-  return 'code' in forSecrets ? forSecrets : [...new Set([...forRecord, ...forSecrets])];
+  return isRefusal(forSecrets) ? forSecrets : [...new Set([...forRecord, ...forSecrets])];
 }
 
 /** The projects that hold most give way. If their pipelines are all running, those of the project itself do. */

@@ -1,4 +1,5 @@
 import type { Principal } from '../../../src/access/auth.ts';
+import { isRefusal } from '../../../src/base/refusal.ts';
 import { type ContentName, IMAGE_SPACE, nameKey, permitNames } from '../../../src/content/content-name.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
@@ -90,7 +91,7 @@ export function claimsOf(state: ClusterState, principal: Principal, command: Com
   const kept = keptBy(state, command);
   if (kept === null) return [];
   const caller = identify(state, principal, state.cluster?.clock ?? 0);
-  if ('code' in caller) return [];
+  if (isRefusal(caller)) return [];
   const claims = kept.kind === 'names' ? ofNames(state, caller, kept) : ofInputs(caller, inputsOf(caller, kept));
   const exempt = exemptProjects(state);
   return claims.filter(({ project }) => !isExempt(topLevelOf(project), exempt));
@@ -100,7 +101,7 @@ function inputsOf(caller: Caller, kept: Exclude<KeptByCommand, NameChange>): rea
   if (kept.kind === 'trees') return needsOfTrees(kept.project, kept.digests);
   // The children of a job may get their project only here.
   const limited = caller.kind === 'job' ? limitJob(caller, kept.spec) : kept;
-  return 'code' in limited ? NONE : needsOfSpec(limited.spec);
+  return isRefusal(limited) ? NONE : needsOfSpec(limited.spec);
 }
 
 /** @param needs of one project */

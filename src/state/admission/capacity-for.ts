@@ -1,5 +1,5 @@
 import { LIMITS } from '../../base/limits.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
@@ -54,14 +54,14 @@ export function capacityFor(
   now: Timestamp = state.cluster?.clock ?? 0,
 ): PlatformCapacity[] | Refusal {
   const limited = permit(state, caller, RULE, given, 'founded') ?? limitJob(caller, given);
-  if ('code' in limited) return limited;
+  if (isRefusal(limited)) return limited;
   const parent = caller.kind === 'job' ? caller.job.spec : null;
   const child =
     parent === null ? limited.spec : isolateChild({ ...parent, isolation: isolationOf(parent) }, limited.spec);
-  const spec = 'code' in child ? child : isolateForQueue(state, child);
-  if ('code' in spec) return spec;
+  const spec = isRefusal(child) ? child : isolateForQueue(state, child);
+  if (isRefusal(spec)) return spec;
   const plan = planOrRefuse(spec);
-  if ('code' in plan) return plan;
+  if (isRefusal(plan)) return plan;
   const runners = [...state.runners.values(), ...restartingWorkers(state.cluster, now)];
   const infeasible = whyInfeasible(runners, plan, state.pools.values()) ?? demandOverLimit(state, plan);
   if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);

@@ -13,7 +13,7 @@ import {
 } from '../../access/grants.ts';
 import { ACCESS_SCOPES, refuseWithoutAccess } from '../../access/job-access.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import { clusterImage, fullName, isClusterOnly } from '../../content/images/image-name.ts';
 import { isOfProtectedRef } from '../../jobs/caches.ts';
 import type { Author } from '../../jobs/group.ts';
@@ -72,7 +72,7 @@ export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
  */
 export function limitStoredJob(caller: Caller, spec: JobSpec, written: JobLimits | undefined): LimitedJob | Refusal {
   const limited = limitJob(caller, spec);
-  if ('code' in limited || written === undefined) return limited;
+  if (isRefusal(limited) || written === undefined) return limited;
   const limits = limited.limits === undefined ? written : narrowerOf(written, limited.limits);
   if (limits !== null) return { spec: complete(spec, limits), limits };
   const remedy = 'submit the job yourself, or replace that of a schedule with: quorate schedule set NAME --file FILE';
@@ -118,9 +118,9 @@ export function limitAuthoredJob(author: Author | undefined, caller: Caller, giv
   const { job, ...rights } = author;
   if (job !== undefined && isPrivileged(given)) return PRIVILEGED_BY_JOB;
   const spec = job === undefined ? given : (refusePrivateSecrets(job, given) ?? isolateChild(job, given));
-  if ('code' in spec) return spec;
+  if (isRefusal(spec)) return spec;
   const written = limitJob({ kind: 'token', id: caller.id, token: null, until: null, ...rights }, spec);
-  return 'code' in written ? written : limitStoredJob(caller, spec, written.limits);
+  return isRefusal(written) ? written : limitStoredJob(caller, spec, written.limits);
 }
 
 /** Null: each allows something that the other does not. */
@@ -158,7 +158,7 @@ function limitChild({ job, access }: JobCaller, child: JobSpec): LimitedJob | Re
 /** The edge has validated the spec; a malformed one in the log must not stop the replicas. */
 function refuseMalformed(spec: JobSpec): Refusal | null {
   const plan = planOrRefuse(spec);
-  return 'code' in plan ? plan : null;
+  return isRefusal(plan) ? plan : null;
 }
 
 /** Chooses what the spec leaves open so that it is within the limits. */

@@ -1,7 +1,7 @@
 import { isCount, isId, isName, isNewJobId, isTime, listOf, oneOf, orNull, shape } from '../../base/checks.ts';
 import { Rejection } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { ownCopy } from '../../base/own-copy.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
@@ -29,11 +29,11 @@ export function planSubmission(
   now: Timestamp,
 ): Pick<Job, 'spec' | 'plan'> | Refusal {
   const isolated = isolateForQueue(state, given);
-  if ('code' in isolated) return isolated;
+  if (isRefusal(isolated)) return isolated;
   const spec = avoidRunners(state, isolated);
-  if ('code' in spec) return spec;
+  if (isRefusal(spec)) return spec;
   const plan = planOrRefuse(spec);
-  if ('code' in plan) return plan;
+  if (isRefusal(plan)) return plan;
   const unknownSecret = checkSecrets(state, plan.project, spec);
   if (unknownSecret !== null) return unknownSecret;
   const infeasible =
@@ -66,7 +66,7 @@ const isRunnerList = listOf(LIMITS.constraints, isId);
  */
 function avoidRunners(state: ClusterState, spec: JobSpec): JobSpec | Refusal {
   if (spec.avoidRunners === undefined) return spec;
-  if (!isRunnerList(spec.avoidRunners) || 'code' in planOrRefuse(spec)) {
+  if (!isRunnerList(spec.avoidRunners) || isRefusal(planOrRefuse(spec))) {
     return refuse('invalidRequest', 'the spec is malformed');
   }
   const added = spec.avoidRunners.map((id) =>
@@ -74,7 +74,7 @@ function avoidRunners(state: ClusterState, spec: JobSpec): JobSpec | Refusal {
   );
   const narrowed = { ...spec, constraints: [...new Set([...(spec.constraints ?? []), ...added])] };
   const plan = planOrRefuse(narrowed);
-  if ('code' in plan) return plan;
+  if (isRefusal(plan)) return plan;
   return someRunnerCouldHold(state, plan, takesJobs) ? narrowed : spec;
 }
 

@@ -11,7 +11,7 @@ import {
 import { levelHas } from '../../base/features.ts';
 import type { JobId } from '../../base/ids.ts';
 import { runnerName } from '../../base/object-names.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import type {
   AttemptEnd,
   Job,
@@ -155,7 +155,7 @@ export function putStep(changes: ChangeSet, before: Job, next: Job | Refusal): C
 }
 
 export function isJob<J extends Job>(job: J | Refusal): job is J {
-  return !('code' in job);
+  return !isRefusal(job);
 }
 
 /** Only the fields that the members know at this level, because the record of the job keeps them for long. */
@@ -200,7 +200,7 @@ function assignOnLoan(changes: ChangeSet, job: QueuedJob, assigned: LiveJob, bor
   const { current } = assigned;
   if (current.takesOverFrom !== undefined) return refuse('invalidRequest', 'a successor cannot borrow');
   const found = currentAllocation(state, current);
-  if ('code' in found) return found;
+  if (isRefusal(found)) return found;
   const allocation = hostsOf(state, job.plan).includes(found) ? asHost(found, found.jobs.size) : found;
   const refusal = refuseAtWorker(state, allocation, job.plan) ?? checkLoan(state, job, allocation, borrowsAt);
   if (refusal !== null) return refusal;

@@ -1,5 +1,5 @@
 import { isAnyJobId, isCount, isPositive, isString, listOf, shape } from '../../base/checks.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import type { LiveJob, QueuedJob } from '../../jobs/job.ts';
 import { attemptOf, claimRoom, expireJob, preemptJob, releaseJob } from '../../jobs/lifecycle.ts';
 import { outranks } from '../../jobs/plan.ts';
@@ -44,9 +44,9 @@ export const preempt = defineLogCommand({
     }
     if (job.claim !== undefined) return refuse('wrongState', 'attempts are already being preempted for the job');
     const allocation = acceptingAllocation(state, job.plan, command.placement);
-    if ('code' in allocation) return allocation;
+    if (isRefusal(allocation)) return allocation;
     const victims = findVictims(state, command, job);
-    if ('code' in victims) return victims;
+    if (isRefusal(victims)) return victims;
     const refusal = checkQueue(state, job.plan) ?? checkNeed(changes, job, allocation, victims);
     if (refusal !== null) return refusal;
     for (const victim of victims) changes.putJob(victim, preemptJob(victim, job, now));

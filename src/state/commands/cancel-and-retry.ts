@@ -18,7 +18,7 @@ import {
 } from '../../base/checks.ts';
 import type { JobId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import { withPrecaution } from '../../jobs/interruptions.ts';
 import {
   FINAL_STATES,
@@ -144,12 +144,12 @@ export const retry = defineLogCommand({
     if (tooMany !== null) return tooMany;
     const written = clusterHas(state, 'keptJobLimits') ? record.limits : undefined;
     const limited = limitStoredJob(caller, withoutPools(record), written);
-    if ('code' in limited) return limited;
+    if (isRefusal(limited)) return limited;
     // A caller without limits leaves those of the job unchanged.
     const spec = isolateForQueue(state, limited.limits === undefined ? record.spec : limited.spec);
-    if ('code' in spec) return spec;
+    if (isRefusal(spec)) return spec;
     const plan = planOrRefuse(spec);
-    if ('code' in plan) return plan;
+    if (isRefusal(plan)) return plan;
     const { limits = record.limits } = limited;
     const { priorityScope: _, ...kept } = record;
     const final: FinalJob = {
@@ -161,9 +161,9 @@ export const retry = defineLogCommand({
     };
     if (keptUntil(final) <= now.at) return refuse('notFound', 'the retention time of the job has passed');
     const missing = clusterHas(state, 'retryWithDependencies') ? findMissingDependencies(state, plan, outcomes) : null;
-    if (missing !== null && 'code' in missing) return missing;
+    if (isRefusal(missing)) return missing;
     const ofLayers = prepareLayers(state, plan, caller);
-    if ('code' in ofLayers) return ofLayers;
+    if (isRefusal(ofLayers)) return ofLayers;
 
     const sequence = cluster.submissions + 1;
     // The new plan needs the precaution too, because a member that reads the job from its disk puts it there.
@@ -182,7 +182,7 @@ function prepareLayers(state: ClusterState, plan: JobPlan, caller: Caller): read
   for (const layer of hooksOf(state)) {
     const change = layer.prepareRetry?.(state, plan, ownerFor(state, caller)) ?? null;
     if (change === null) continue;
-    if ('code' in change) return change;
+    if (isRefusal(change)) return change;
     prepared.push(change);
   }
   return prepared;

@@ -11,7 +11,7 @@ import {
 } from '../../base/checks.ts';
 import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import { createGroup as newGroup, endLease, heldLeaseMs, type Group, type GroupSpec } from '../../jobs/group.ts';
 import { type JobCaller, NOT_OWN } from '../access/permissions.ts';
 import { projectsOfGroup } from '../access/projects.ts';
@@ -86,7 +86,7 @@ export const closeGroup = defineLogCommand({
   audit: ({ id }) => ({ action: 'closeGroup', kind: 'group', objects: [id] }),
   apply(changes, { id }) {
     const group = findGroup(changes.state, id);
-    if ('code' in group) return group;
+    if (isRefusal(group)) return group;
     changes.closeGroup(group);
     return DONE;
   },
@@ -102,7 +102,7 @@ export const cancelGroup = defineLogCommand({
   audit: ({ id }) => ({ action: 'cancelGroup', kind: 'group', objects: [id] }),
   apply(changes, { id }, { id: by }) {
     const group = findGroup(changes.state, id);
-    if ('code' in group) return group;
+    if (isRefusal(group)) return group;
     if (group.state === 'finished') return refuse('alreadyFinal', 'the group has already finished');
     changes.cancelGroup(group, by);
     return DONE;

@@ -23,7 +23,7 @@ import {
   textOf,
 } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { projectsIn, refuseSimilarProjects } from '../access/projects.ts';
 import { withCreated } from '../access/tokens.ts';
@@ -159,7 +159,7 @@ export const exchangeToken = defineLogCommand({
     const usableUntil = until + LIMITS.clockDifferenceMs;
     if (usableUntil <= now.at) return refuse('identityRefused', 'the identity token has expired');
     const token = deriveToken(changes, command);
-    if ('code' in token) return token;
+    if (isRefusal(token)) return token;
     const identity = hashIdentity(command);
     const project = shareHolder(token);
     const refusal = refuseOverShare(state, 'exchangedTokens', [project, 1]) ?? refuseSubject(state, identity);

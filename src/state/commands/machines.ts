@@ -18,7 +18,7 @@ import {
 import { unreachable } from '../../base/errors.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { withEndOfMachine } from '../../jobs/interruptions.ts';
 import { type Machine, MACHINE_NAME } from '../../pools/machine.ts';
@@ -96,7 +96,7 @@ export const changeMachines = defineLogCommand({
     if (pool.manager?.node !== node || pool.manager.epoch !== epoch)
       return refuse('conflict', `${node} no longer manages the pool ${pool.name}`);
     const plan = planChanges(state, pool, command, now.at);
-    if ('code' in plan) return plan;
+    if (isRefusal(plan)) return plan;
     const reported = command.changes.reduce(withReport, pool);
     if (reported !== pool) changes.put(state.pools, pool.name, reported);
     for (const [key, after] of plan) storeMachine(changes, state.machines.get(key), after);
@@ -131,7 +131,7 @@ function planChanges(state: ClusterState, pool: Pool, command: ChangeMachinesCom
       before === null
         ? requestMachine(pool, one.name, command.manager.node, at)
         : changeMachine(state, before, one, at);
-    if (after !== null && 'code' in after) return after;
+    if (isRefusal(after)) return after;
     if (after !== before) plan.set(one.name, after);
   }
   return (command.changes.some(({ kind }) => kind === 'bind') ? refuseSharedId(state, pool.name, plan) : null) ?? plan;

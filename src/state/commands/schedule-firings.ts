@@ -12,7 +12,7 @@ import {
 } from '../../base/checks.ts';
 import { type RejectionCode, unreachable } from '../../base/errors.ts';
 import type { JobId } from '../../base/ids.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import { NO_PROJECT } from '../../base/shares.ts';
 import type { ScopedName } from '../../projects/project-names.ts';
 import { type BufferedFiring, failToPlan, note, planNext, type Schedule } from '../../schedules/schedule.ts';
@@ -50,7 +50,7 @@ export const planSchedule = defineLogCommand({
     const { now } = changes;
     const { after, next, problem } = command;
     const schedule = findUnchanged(changes.state, command);
-    if ('code' in schedule) return schedule;
+    if (isRefusal(schedule)) return schedule;
     const { timing } = schedule;
     const isUnplanned = timing.state === 'unplanned' && timing.after === after;
     // Its line may turn out to be unreadable when its time has come.
@@ -89,7 +89,7 @@ export const fireSchedule = defineLogCommand({
     const { now } = changes;
     const { due, latest, next, missed, job } = command;
     const schedule = findUnchanged(changes.state, command);
-    if ('code' in schedule) return schedule;
+    if (isRefusal(schedule)) return schedule;
     const { timing } = schedule;
     if (timing.state !== 'planned' || timing.at !== due)
       return refuse('wrongState', 'the schedule is not due at that time');
@@ -132,7 +132,7 @@ export const triggerSchedule = defineLogCommand({
     const refusal = known ?? refuseKey(changes.state, idempotency, project);
     if (refusal !== null) return refusal;
     const schedule = findSchedule(changes.state, command);
-    if ('code' in schedule) return schedule;
+    if (isRefusal(schedule)) return schedule;
     if (schedule.mode === 'paused') return refuse('schedulePaused', `the schedule ${name} is paused`);
     const fired = startFiring(changes, schedule, { due: null, job, by: toPrincipal(caller) });
     const last = fired.firings.at(-1);
@@ -149,7 +149,7 @@ export const triggerSchedule = defineLogCommand({
 /** The schedule as it was when the leader looked at it, or a refusal if it was changed since. */
 function findUnchanged(state: ClusterState, command: ScopedName & { readonly revision: number }): Schedule | Refusal {
   const schedule = findSchedule(state, command);
-  if ('code' in schedule || schedule.revision === command.revision) return schedule;
+  if (isRefusal(schedule) || schedule.revision === command.revision) return schedule;
   return refuse('wrongState', 'the schedule was changed meanwhile');
 }
 
@@ -210,7 +210,7 @@ function cancelJobs(changes: ChangeSet, schedule: Schedule): void {
 function submitNow(changes: ChangeSet, schedule: Schedule, { due, job, by }: BufferedFiring): Schedule {
   const { state, now } = changes;
   const caller = identify(state, by, now.at);
-  const result = 'code' in caller ? caller : submitFor(changes, schedule, caller, { due, job });
+  const result = isRefusal(caller) ? caller : submitFor(changes, schedule, caller, { due, job });
   const when = { due, at: now.at };
   if (result.ok) return note(schedule, { ...when, outcome: 'fired', job }, now);
   return note(
@@ -230,7 +230,7 @@ function submitFor(
   const forbidden = permit(changes.state, caller, submit, command, 'founded');
   if (forbidden !== null) return forbidden;
   const limited = limitStoredJob(caller, spec, limits);
-  if ('code' in limited) return limited;
+  if (isRefusal(limited)) return limited;
   if (changes.state.jobs.has(job)) return refuse('conflict', 'the id is already in use');
   const { spec: own, ...origin } = limited;
   return submitAs(changes, { ...command, spec: own }, caller, { ...origin, schedule: { name, due } });

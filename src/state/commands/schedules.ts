@@ -12,7 +12,7 @@ import {
   textOf,
 } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import { featuresOfSpec } from '../../jobs/spec-level.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { scopedNameKey, type ScopedName } from '../../projects/project-names.ts';
@@ -63,7 +63,7 @@ export const createSchedule = defineLogCommand({
   apply(changes, { name, settings }, caller) {
     const { state, now } = changes;
     const limited = limitJob(caller, settings.spec);
-    if ('code' in limited) return limited;
+    if (isRefusal(limited)) return limited;
     const malformed = refuseMalformedProject(state, settings.spec);
     if (malformed !== null) return malformed;
     const known = state.schedules.find(nameAtLevel(state, { name, project: projectOfSpec(settings.spec) }));
@@ -108,7 +108,7 @@ export const setSchedule = defineLogCommand({
   keeps: ({ change }) => keptBySpec(change.spec),
   apply(changes, { change, ifIndex, ...name }, caller) {
     const schedule = findSchedule(changes.state, name);
-    if ('code' in schedule) return schedule;
+    if (isRefusal(schedule)) return schedule;
     const stale = isReadSinceLastEdit(changes.state, schedule, ifIndex)
       ? null
       : refuseStaleChange(`the schedule ${name.name}`, schedule.index, ifIndex);
@@ -116,7 +116,7 @@ export const setSchedule = defineLogCommand({
     const isTakeover = takesOver(changes, schedule, change);
     const kept = change.spec === undefined ? schedule.limits : undefined;
     const limited = limitStoredJob(caller, change.spec ?? schedule.spec, isTakeover ? kept : undefined);
-    if ('code' in limited) return limited;
+    if (isRefusal(limited)) return limited;
     const refusal = refuseLogin(changes.state, caller);
     // Everyone may pause a schedule or change its times. It continues as that of its owner.
     if (refusal !== null && change.spec !== undefined) return refusal;
@@ -140,7 +140,7 @@ function isReadSinceLastEdit(state: ClusterState, { revision, index }: Schedule,
 /** An owner whose token is valid stays, unless the caller replaces the job or asks for a takeover by changing nothing. */
 function takesOver({ state, now }: ChangeSet, { owner }: Schedule, change: Partial<ScheduleSettings>): boolean {
   if (!clusterHas(state, 'keptJobLimits') || change.spec !== undefined || Object.keys(change).length === 0) return true;
-  return 'code' in identify(state, owner, now.at);
+  return isRefusal(identify(state, owner, now.at));
 }
 
 /** A spec with another project moves the schedule there. */
@@ -169,7 +169,7 @@ export const deleteSchedule = defineLogCommand({
   audit: ({ name }) => ({ action: 'deleteSchedule', kind: 'schedule', objects: [name] }),
   apply(changes, name) {
     const schedule = findSchedule(changes.state, name);
-    if ('code' in schedule) return schedule;
+    if (isRefusal(schedule)) return schedule;
     changes.removeSchedule(schedule);
     return DONE;
   },
@@ -211,8 +211,8 @@ export function noteLimitsOfSchedules(changes: ChangeSet): void {
   const sortKey = (schedule: Schedule): string => scopedNameKey(nameOfSchedule(schedule));
   for (const schedule of [...state.schedules.values()].toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))) {
     const owner = identify(state, schedule.owner, 0);
-    const limited = 'code' in owner ? owner : limitJob(owner, schedule.spec);
-    const limits = 'code' in limited ? {} : limited.limits;
+    const limited = isRefusal(owner) ? owner : limitJob(owner, schedule.spec);
+    const limits = isRefusal(limited) ? {} : limited.limits;
     if (limits !== undefined) changes.putSchedule(withLimits(state, schedule, limits));
   }
 }

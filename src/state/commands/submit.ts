@@ -1,7 +1,7 @@
 import { isId, isNewJobId, listOf, oneOf, optional, orNull } from '../../base/checks.ts';
 import type { JobId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import type { Moment } from '../../base/time.ts';
 import type { Author } from '../../jobs/group.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
@@ -79,7 +79,7 @@ export const submit = defineLogCommand({
   keeps: ({ spec }) => keptBySpec(spec),
   apply(changes, command, caller): CommandResult {
     const limited = limitSubmission(changes.state, command, caller);
-    if ('code' in limited) return limited;
+    if (isRefusal(limited)) return limited;
     const { spec, ...origin } = limited;
     return submitAs(changes, { ...command, spec }, caller, origin);
   },
@@ -107,9 +107,9 @@ export function submitAs(changes: ChangeSet, command: SubmitCommand, by: Caller,
   if (typeof id !== 'string') return id;
 
   const planned = refuseMoreJobs(state, command.spec) ?? planSubmission(state, command.spec, changes.now.at);
-  if ('code' in planned) return planned;
+  if (isRefusal(planned)) return planned;
   const job = createJob(changes, command, by, { id, sequence: cluster.submissions + 1, ...planned }, origin);
-  if ('code' in job) return job;
+  if (isRefusal(job)) return job;
   const tooManyKeys = noteKey(changes, command, by, job);
   if (tooManyKeys !== null) return tooManyKeys;
 
@@ -127,7 +127,7 @@ function createJob(
   origin: Origin,
 ): Job | Refusal {
   const related = findRelatedJobs(state, plan, command.outcomes, by);
-  if ('code' in related) return related;
+  if (isRefusal(related)) return related;
   const depth = depthInPipeline(state, command, related.depth);
   if (typeof depth !== 'number') return depth;
   const { shareKey, traceparent } = command;
@@ -194,10 +194,10 @@ function noteKey(changes: ChangeSet, command: SubmitCommand, by: KeyOwner, { id,
 function limitSubmission(state: ClusterState, command: SubmitCommand, caller: Caller): (LimitedJob & Origin) | Refusal {
   const author = findGroupAuthor(state, command);
   const given = permitGroupKey(state, command, caller) ?? limitProtection(state, caller, author, command);
-  const limited = 'code' in given ? given : limitAuthoredJob(author, caller, given);
-  if ('code' in limited || caller.kind !== 'job') return limited;
+  const limited = isRefusal(given) ? given : limitAuthoredJob(author, caller, given);
+  if (isRefusal(limited) || caller.kind !== 'job') return limited;
   const spec = isolateChild({ ...caller.job.spec, isolation: isolationOf(caller.job.spec) }, limited.spec);
-  if ('code' in spec) return spec;
+  if (isRefusal(spec)) return spec;
   const isMarked = clusterHas(state, 'projectOfSubmitter') && isFromOtherProject(caller.job, spec);
   return { ...limited, spec, ...(isMarked && { fromOtherProject: true }) };
 }

@@ -1,5 +1,6 @@
 import { unreachable } from '../../base/errors.ts';
 import type { JobId } from '../../base/ids.ts';
+import { isRefusal } from '../../base/refusal.ts';
 import { isUnmet, type UnfinishedJob } from '../../jobs/job.ts';
 import { cancelJob, dependsOnEnd, isRecordedCount, meetDependency } from '../../jobs/lifecycle.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
@@ -30,7 +31,7 @@ export function cancelWithChildren(changes: ChangeSet, id: JobId, by: string): v
   const job = changes.state.jobs.get(id);
   if (job !== undefined) {
     const next = cancelJob(job, 'any', by, changes.now);
-    if (!('code' in next)) changes.putJob(job, next);
+    if (!isRefusal(next)) changes.putJob(job, next);
   }
   if (changes.state.relations.childrenOf(id).size > 0) {
     changes.putFollowUp({ kind: 'children', job: id, by: `its parent ${id}`, after: 0, at: changes.now.at });

@@ -2,7 +2,7 @@ import type { JobId, NodeId } from '../../base/ids.ts';
 import type { Placement, QueuedJob } from '../../jobs/job.ts';
 import { isAt } from '../../jobs/lifecycle.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
-import { type Refusal, refuse } from '../../base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import { add, fits } from '../../resources/resources.ts';
 import { roomFor } from './claims.ts';
 import { hasFreeDevices, NO_FREE_DEVICES } from './held-devices.ts';
@@ -25,7 +25,7 @@ const FEW_CLASSES = 4;
 export function checkPlacement(state: ClusterState, job: QueuedJob, placement: Placement): Refusal | null {
   const { plan } = job;
   const allocation = acceptingAllocation(state, plan, placement);
-  if ('code' in allocation) return allocation;
+  if (isRefusal(allocation)) return allocation;
   const offer = { free: roomFor(job, allocation), attempts: allocation.jobs.size };
   if (!hasRoom(offer, plan)) return refuse('conflict', 'the runner does not have enough free resources');
   if (offer.attempts >= attemptLimit(allocation.record))
@@ -45,7 +45,7 @@ export function checkSuccession(
   takesOverFrom: JobId,
 ): Refusal | null {
   const allocation = acceptingAllocation(state, plan, placement);
-  if ('code' in allocation) return allocation;
+  if (isRefusal(allocation)) return allocation;
   const { record, free, jobs } = allocation;
   if (record.hosted !== undefined) return refuse('conflict', 'a hosted runner requests its jobs one at a time');
   const before = state.jobs.get(takesOverFrom);
@@ -62,7 +62,7 @@ export function checkSuccession(
 /** What the runner holds now, or why it accepts no such job at all. */
 export function acceptingAllocation(state: ClusterState, plan: JobPlan, placement: Placement): Allocation | Refusal {
   const allocation = currentAllocation(state, placement);
-  if ('code' in allocation) return allocation;
+  if (isRefusal(allocation)) return allocation;
   const { record } = allocation;
   if (record.state === 'draining') return refuse('wrongState', 'the runner is draining');
   if (record.paused !== undefined) return refuse('wrongState', `the runner is paused: ${record.paused.reason}`);

@@ -6,7 +6,11 @@ import { Variables } from '../../rules/job/variables.ts';
 import { retryRequest } from '../../../../node/client/retry-request.ts';
 import { outputFolder } from '../../pipelines/run/job-outputs.ts';
 import { allJobs, fullName, type PipelineState } from '../../pipelines/run/pipeline-state.ts';
-import { isRefusal, type JUnitReports as Reports, recordJUnit } from '../../../test-runs/run/record/record-junit.ts';
+import {
+  isRejectedRequest,
+  type JUnitReports as Reports,
+  recordJUnit,
+} from '../../../test-runs/run/record/record-junit.ts';
 
 interface ReportOptions {
   readonly signal: AbortSignal;
@@ -85,13 +89,13 @@ export class JUnitReports {
       );
       return { files };
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isRejectedRequest(error)) throw error;
       return { files: [], problem: `the outputs of the job cannot be read: ${error.message}` };
     }
   }
 
   #fail(job: string, error: Error): void {
-    if (isRefusal(error)) this.#options.onFailure(job, error.message);
+    if (isRejectedRequest(error)) this.#options.onFailure(job, error.message);
     else this.#failure ??= error;
   }
 }

@@ -72,7 +72,7 @@ export async function recordJUnit(
 }
 
 /** Whether another try with the same token would fail too. One that has expired is replaced by resuming its pipeline. */
-export function isRefusal(error: unknown): error is Rejection | ApiError {
+export function isRejectedRequest(error: unknown): error is Rejection | ApiError {
   return error instanceof Rejection || (error instanceof ApiError && error.status !== 401 && !error.retryable);
 }
 
@@ -117,7 +117,7 @@ async function createRun(
       if (what === 'reports') for (const bytes of masked) await putBlob(client, bytes);
       return await create(await builder.upload(client, { entries: kept, files: new Map() }, call), omitted);
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isRejectedRequest(error)) throw error;
       omitted = [`the ${what} are not recorded: ${error.message}`];
     }
   }
@@ -157,7 +157,7 @@ async function readAll({ blobs }: QuorateClient, reports: JUnitReports, room: Ju
       entries.set(entry.path, fileEntry(entry.path, digestOf(changed)));
     }
     signal?.throwIfAborted();
-    if (isRefusal(failure)) entries.delete(entry.path);
+    if (isRejectedRequest(failure)) entries.delete(entry.path);
     // A failed download says nothing about the file, and the caller can try again.
     else if (failure !== undefined) throw failure;
     if (damage !== null) problems.push(`${basename(path)} cannot be read: ${damage}`);
@@ -191,7 +191,7 @@ async function recordedReports(
     try {
       for await (const piece of await client.testRuns.file(id, REPORT_FILES.junit, call)) hasher.update(piece);
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isRejectedRequest(error)) throw error;
     }
     return hasher.digest('hex');
   });

@@ -21,7 +21,7 @@ import { toPlatformView } from '../../../../src/api/views/runner-view.ts';
 import type { Page } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
-import { toRejection } from '../../../../src/base/refusal.ts';
+import { isRefusal, toRejection } from '../../../../src/base/refusal.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { identify } from '../../../../src/state/index.ts';
@@ -44,9 +44,9 @@ export function jobRoutes(core: Core): readonly Route[] {
     handle(measureCapacity, async ({ body, identity }) => {
       const platforms = await core.state.read('linearizable', (state) => {
         const caller = identify(state, identity.principal, state.cluster?.clock ?? 0);
-        return 'code' in caller ? caller : capacityFor(state, caller, withDefaultProject(identity, body), Date.now());
+        return isRefusal(caller) ? caller : capacityFor(state, caller, withDefaultProject(identity, body), Date.now());
       });
-      if ('code' in platforms) throw toRejection(platforms);
+      if (isRefusal(platforms)) throw toRejection(platforms);
       return json({ platforms: platforms.map(toPlatformView) });
     }),
     handle(getJob, async ({ params, query }) => json(await core.jobs.get(params.id, query.consistency))),

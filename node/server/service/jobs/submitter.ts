@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Identity } from '../../../../src/access/auth.ts';
 import { batchBase, type JobId } from '../../../../src/base/ids.ts';
-import type { Refusal } from '../../../../src/base/refusal.ts';
+import { isRefusal, type Refusal } from '../../../../src/base/refusal.ts';
 import type { Job, Placement } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
@@ -110,7 +110,7 @@ export class Submitter {
     await this.#member.replica.barrier();
     const { state } = this.#member.replica;
     const caller = identify(state, principal, state.cluster?.clock ?? 0);
-    const known = 'code' in caller ? undefined : state.idempotency.get(idempotencyKey(state, caller, key));
+    const known = isRefusal(caller) ? undefined : state.idempotency.get(idempotencyKey(state, caller, key));
     return known !== undefined && 'batch' in known ? known.batch : batchBase(newId() as JobId);
   }
 

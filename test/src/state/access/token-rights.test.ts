@@ -10,6 +10,7 @@ import {
   SCOPES,
 } from '../../../../src/access/grants.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
+import { isRefusal } from '../../../../src/base/refusal.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { couldHold } from '../../../../src/matching/feasibility.ts';
@@ -107,7 +108,7 @@ function clusterWith({ scopes, grants }: Rights): TestReplica {
 /** All that a principal may do, found by trying it. */
 function tryAll(replica: TestReplica, principal: Principal): ReadonlySet<string> {
   const caller = identify(replica.state, principal, replica.at);
-  if ('code' in caller || caller.kind === 'system') return new Set();
+  if (isRefusal(caller) || caller.kind === 'system') return new Set();
   const parent = principal.job && { parent: principal.job.id };
   const first = replica.index * 100;
   const jobs = PROJECTS.flatMap((project) => SPECS.map((spec) => ({ project, ...spec })));
