@@ -25,25 +25,26 @@ export interface ProposalResults {
 }
 
 export interface AppliedEntry {
-  /** A repeated proposal whose results are no longer known has none here. */
+  /** The results of the entry's proposals. A repeated proposal whose results are no longer known is left out. */
   readonly results: readonly ProposalResults[];
   /** Each record that the entry touched, once, with its final value. */
   readonly changes: readonly StateRecord[];
   readonly events: readonly ChangeEvent[];
-  /** The state after this entry is compared between members, from this key of the database on. Null: it is not. */
+  /**
+   * The database key from which the members compare their state after this entry, or null if they do not compare it.
+   */
   readonly compareFrom: string | null;
 }
 
 /**
- * Applies one entry of the log. It is deterministic: the result depends only on the state and the entry. It is total: a
- * bad command is refused with the same result at every replica, and the other commands are applied.
- *
- * @param index of the entry
- * @throws Rejection `wrongVersion` for a command that only a newer program knows. The node has to stop: other replicas
- *   carry it out
+ * Applies one entry of the log. The function is deterministic: the result depends only on the state and the entry. It
+ * is also total: a bad command is refused with the same result at every replica, and the other commands are applied.
+ * @param index the log index of the entry
+ * @throws Rejection `wrongVersion` for a command that only a newer program knows. The node has to stop, because other
+ *   replicas carry the command out
  */
 export function apply(state: ClusterState, entry: EntryPayload, index: number): AppliedEntry {
-  const at = timeOf(state, entry);
+  const at = advanceClock(state, entry);
   const changes = new ChangeSet(state, { at, index });
   const results: ProposalResults[] = [];
   for (const proposal of entry.proposals) {
@@ -56,8 +57,11 @@ export function apply(state: ClusterState, entry: EntryPayload, index: number): 
   return { results, changes: changes.finish(), events: changes.events, compareFrom: changes.compareFrom };
 }
 
-/** The leader's time. It never goes back, also when the leader changes; only the command `setClock` sets it back. */
-function timeOf(state: ClusterState, entry: EntryPayload): number {
+/**
+ * Advances the cluster's clock to the leader's time in the entry, and returns it. The clock never goes back, even when
+ * the leader changes, except through the command `setClock`.
+ */
+function advanceClock(state: ClusterState, entry: EntryPayload): number {
   const { cluster } = state;
   const proposed = isTime(entry.at) ? entry.at : 0;
   if (cluster === null) return proposed;
@@ -103,8 +107,8 @@ function applyCommands(changes: ChangeSet, { commands, principal }: Proposal, ca
 }
 
 /**
- * Members of version 0.1 refuse what they do not know as malformed. They are in clusters of level 1 only, where every
- * replica must do the same.
+ * Stops at a command that this program does not know. Members of version 0.1 refuse such a command as malformed
+ * instead. They exist only in clusters of level 1, where every replica must therefore do the same.
  * @throws Rejection `wrongVersion`
  */
 function expectNotNewer(state: ClusterState, command: Command): void {
@@ -113,7 +117,10 @@ function expectNotNewer(state: ClusterState, command: Command): void {
   throw new Rejection('wrongVersion', `the log contains a command that this program does not know: ${what}`);
 }
 
-/** The caller for whom a command is applied. Where the access of a job does not reach, it has the rights of `own`. */
+/**
+ * Returns the caller for whom a command is applied, or a refusal. If a job's access to its project does not cover the
+ * command, the job acts with the rights of `own`.
+ */
 function authorize(
   state: ClusterState,
   caller: Caller,
@@ -128,7 +135,7 @@ function authorize(
   return isRefusal(plain) ? refusal : plain;
 }
 
-/** A job may do with its own token only what the definition of the command allows it. */
+/** Refuses a command from a job's own token, unless the definition of the command allows it. */
 function permitOwn(
   state: ClusterState,
   caller: Caller,

@@ -9,20 +9,22 @@ import type { ChangeSet, CommandResult } from './tables/change-set.ts';
 import { clusterHas } from './tables/cluster-level.ts';
 import type { ClusterState } from './tables/state.ts';
 
-/** Longer than any address. */
+/** The number of characters of an address that are kept. No valid address is longer. */
 const ADDRESS_LENGTH = 128;
 
-/** The principal of a proposal, as the audit log names it. */
+/** Returns the principal of a proposal, as the audit log names it. */
 export function auditedPrincipal(caller: Caller, { address }: Principal): AuditedPrincipal {
   return {
     principal: caller.id,
     token: tokenOf(caller),
-    // Malformed proposals in the log may have anything in its place.
+    // A malformed proposal in the log may have any value as its address.
     address: typeof address === 'string' ? address.slice(0, ADDRESS_LENGTH) : null,
   };
 }
 
-/** A job with access to its project acts with the token of its submitter. */
+/**
+ * Returns the token with which a caller acts. A job with access to its project acts with the token of its submitter.
+ */
 function tokenOf(caller: Caller): AuditedPrincipal['token'] {
   if (caller.kind === 'job') return caller.access?.state === 'granted' ? caller.access.submitter.token : null;
   return caller.kind === 'system' ? null : caller.token;
@@ -35,8 +37,8 @@ export interface DescribedCommand {
 }
 
 /**
- * What the audit log will say of a command if it changes something; null: nothing. To be called before the command is
- * applied, because the state still has what it removes.
+ * Returns what the audit log will record if the command changes something, or null if the command is not audited. Call
+ * this before the command is applied, while the state still has the records that the command removes.
  */
 export function describeCommand(
   state: ClusterState,
@@ -50,12 +52,16 @@ export function describeCommand(
   return { audited, chain, project: projectsOf?.(state, command)[0] ?? null };
 }
 
-/** Tokens that are limited to projects must not be able to push entries out of the chain of settings. */
+/**
+ * Returns the audit chain for commands with this scope. Tokens that are limited to projects must not be able to push
+ * entries out of the chain of settings.
+ */
 function chainOf(scope: Scope | null): AuditChain {
   if (scope === 'secrets:write') return 'secrets';
   return (PROJECT_SCOPES as readonly (Scope | null)[]).includes(scope) ? 'activity' : 'settings';
 }
 
+/** Adds an applied command to the audit log, unless it was refused or found that its object already exists. */
 export function noteCommand(
   { audit }: ChangeSet,
   by: AuditedPrincipal,
@@ -75,7 +81,7 @@ export function noteCommand(
   audit.note(chain, { ...who, action, kind, objects, through: null, count, project, refused: null });
 }
 
-/** The log contains addresses only once all members know them. */
+/** Returns the principal to put into a proposal. Its address is included only once all members know that field. */
 export function proposedPrincipal(state: ClusterState, principal: Principal): Principal {
   if (principal.address === undefined || clusterHas(state, 'auditLog')) return principal;
   const { address: _, ...known } = principal;

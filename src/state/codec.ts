@@ -10,7 +10,7 @@ import { fromStoredCommand, fromStoredRecord, toStoredCommand, toStoredRecord } 
 import type { StateTable, StateTables } from './tables/tables.ts';
 
 /**
- * The bytes of log entries and of records of the state. Each begins with its version; an unknown version is refused.
+ * The encoding of log entries and of records of the state. Each begins with its version. An unknown version is refused.
  *
  *     proposal   version u8 · MessagePack
  *     entry      version u8 · at f64 · count u32 · for each proposal: length u32 · its bytes     (big-endian)
@@ -26,11 +26,17 @@ const ENTRY_VERSION = 1;
  */
 const RECORD_VERSION = 2;
 const READABLE_RECORD_VERSIONS: readonly number[] = [1, RECORD_VERSION];
-/** A record whose version is damaged and reads as 1 or 2 is refused too, for the bytes after its MessagePack. */
+/**
+ * Records of this version end with a checksum. If damage makes the version read as 1 or 2, the record is still refused,
+ * because the checksum follows its MessagePack.
+ */
 const CHECKED_RECORD_VERSION = 3;
 const CHECKSUM_BYTES = 4;
 
-/** How a proposal begins: its version, and a MessagePack map of four fields, whose first one is the principal. */
+/**
+ * The first bytes of every proposal: its version, and the header of a MessagePack map of four fields. The first field
+ * is the principal.
+ */
 export const PROPOSAL_START = [PROPOSAL_VERSION, 0xde, 0, 4] as const;
 
 const AT_OFFSET = 1;
@@ -42,7 +48,7 @@ const LENGTH_BYTES = 4;
 const packr = new Packr({ useRecords: false, int64AsType: 'number' });
 
 export interface DecodedEntry extends EntryPayload {
-  /** How many proposals could not be read. Every replica leaves out the same ones. */
+  /** The number of proposals that could not be read. Every replica leaves out the same ones. */
   readonly malformed: number;
 }
 
@@ -57,7 +63,10 @@ export function decodeProposal(bytes: Uint8Array): Proposal {
   return { ...proposal, commands: proposal.commands.map((command) => fromStoredCommand(command) as Command) };
 }
 
-/** @param proposals each as `encodeProposal` returned it */
+/**
+ * Frames encoded proposals as one entry.
+ * @param proposals the results of `encodeProposal`
+ */
 export function packEntry(at: Timestamp, proposals: readonly Uint8Array[]): Uint8Array {
   let length = HEADER_BYTES;
   for (const proposal of proposals) length += LENGTH_BYTES + proposal.length;
@@ -80,7 +89,9 @@ export function encodeEntry(entry: EntryPayload): Uint8Array {
 }
 
 /**
- * @throws Rejection `wrongVersion`; Fault `corrupt` when the framing is broken: the storage and the network check it
+ * Decodes an entry, and leaves out the proposals that cannot be read.
+ * @throws Rejection `wrongVersion`; Fault `corrupt` if the framing is broken, which the storage and the network should
+ *   have detected
  */
 export function decodeEntry(bytes: Uint8Array): DecodedEntry {
   expectVersion(ENTRY_VERSION, 'an entry', bytes);
@@ -101,10 +112,10 @@ export function decodeEntry(bytes: Uint8Array): DecodedEntry {
   return { at: view.getFloat64(AT_OFFSET), proposals, malformed: count - proposals.length };
 }
 
-/** `checked` needs the feature `valueChecksums`. */
+/** Whether a record is stored with a checksum. `checked` needs the feature `valueChecksums`. */
 export type RecordFormat = 'plain' | 'checked';
 
-/** The value of one record of the state, as the storage keeps it. */
+/** Encodes the value of one record of the state for the storage. */
 export function encodeRecord<Table extends StateTable>(
   table: Table,
   value: StateTables[Table],
@@ -126,9 +137,9 @@ export function decodeRecord<Table extends StateTable>(table: Table, bytes: Uint
 }
 
 /**
- * The fields of a record under their stored names, without what is derived from them: the same for equal records,
- * whichever version wrote them.
- * @throws as `decodeRecord`
+ * Returns the fields of a record under their stored names, without the derived ones. The result is the same for equal
+ * records, whichever version wrote them.
+ * @throws Rejection `wrongVersion`; Fault `corrupt`
  */
 export function decodeContent<Table extends StateTable>(table: Table, bytes: Uint8Array): unknown {
   const stored = decodeStored(table, bytes);
@@ -161,7 +172,10 @@ function withoutPlan({ plan: _, ...stored }: Job): object {
   return stored;
 }
 
-/** @returns null when it cannot be read. @throws Rejection `wrongVersion`: newer programs can read it */
+/**
+ * Decodes a proposal, or returns null if it is malformed.
+ * @throws Rejection `wrongVersion` if a newer program could read it
+ */
 function tryDecodeProposal(bytes: Uint8Array): Proposal | null {
   try {
     return decodeProposal(bytes);

@@ -15,7 +15,10 @@ import { followUpKey } from './tables/records.ts';
 import type { JobsInOrder } from './tables/relations.ts';
 import { type ClusterState, isLive } from './tables/state.ts';
 
-/** Checks the whole state. Tests do it after each step; it is too slow for a running cluster. @throws AssertionError */
+/**
+ * Checks the whole state. Tests call this after each step, but it is too slow for a running cluster.
+ * @throws AssertionError
+ */
 export function checkInvariants(state: ClusterState): void {
   checkResources(state);
   checkCounts(state);
@@ -223,7 +226,7 @@ function cancellationOf({ groups }: ClusterState, job: UnfinishedJob) {
   return job.plan.group === null ? null : cancellationFor(groups.get(job.plan.group), job);
 }
 
-/** Whether the follow-up of its group will cancel the job. */
+/** Returns whether the follow-up of its group will cancel the job. */
 function willBeCancelled(state: ClusterState, job: UnfinishedJob): boolean {
   return cancellationOf(state, job) !== null && state.followUps.has(followUpKey('members', job.plan.group as GroupId));
 }

@@ -48,7 +48,9 @@ function loadRow<Value>(
   setExpiry(state, table, key, value);
 }
 
-/** Derives what needs all records. It blocks the event loop, so only short work belongs here. */
+/**
+ * Derives the parts of the state that need all records. This blocks the event loop, so only short work belongs here.
+ */
 export function finishLoading(state: ClusterState): void {
   for (const table of state.tables.values()) {
     if (table.options.newest !== undefined) sortByIndex(table as Map<string, { readonly index: number }>);
@@ -98,7 +100,7 @@ function dropMetDependencies(state: ClusterState): void {
   }
 }
 
-/** Which dependents were notified of an end of this job; null: none of them. */
+/** Returns a test for whether a dependent was notified of an end of this job, or null if none was. */
 function wasNotifiedOfEnd(
   { jobs, followUps }: ClusterState,
   on: JobId,

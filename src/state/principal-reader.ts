@@ -3,12 +3,15 @@ import type { Principal } from '../access/auth.ts';
 import { isPrincipal } from './proposal.ts';
 import { PROPOSAL_START } from './codec.ts';
 
-/** No principal ends later than this. Its longest part is the name of a token. */
+/**
+ * The offset in a proposal at which its principal has ended at the latest. A principal's longest part is the name of a
+ * token.
+ */
 const PRINCIPAL_END = 2_048;
-/** Most proposals are of a few clients, or of the cluster itself. */
+/** The number of principals that are cached. Most proposals come from a few clients, or from the cluster itself. */
 const RECENT = 8;
 
-interface Read {
+interface DecodedPrincipal {
   readonly bytes: Uint8Array;
   readonly principal: Principal;
 }
@@ -16,12 +19,12 @@ interface Read {
 /** Reads who makes a proposal, without decoding its commands. */
 export class PrincipalReader {
   readonly #unpackr = new Unpackr({ useRecords: false, int64AsType: 'number' });
-  readonly #recent: Read[] = [];
+  readonly #recent: DecodedPrincipal[] = [];
   #oldest = 0;
 
-  /** @returns null unless the bytes begin as `encodeProposal` writes them */
+  /** Returns the principal of a proposal, or null unless the bytes begin as `encodeProposal` writes them. */
   read(proposal: Uint8Array): Principal | null {
-    // With one field more, a second principal could follow, which would count instead.
+    // The number of fields is checked, because a further field could be a second principal, which would count instead.
     if (!startsWith(proposal, PROPOSAL_START, 0)) return null;
     const known = this.#recent.find(({ bytes }) => startsWith(proposal, bytes, PROPOSAL_START.length));
     if (known !== undefined) return known.principal;
@@ -32,8 +35,11 @@ export class PrincipalReader {
     return read.principal;
   }
 
-  /** @param fields names and values in turn, of which the first two are read */
-  #decode(fields: Uint8Array): Read | null {
+  /**
+   * Decodes the first field of a proposal, and returns null unless it is a principal.
+   * @param fields the names and values of the fields in turn
+   */
+  #decode(fields: Uint8Array): DecodedPrincipal | null {
     const read: unknown[] = [];
     let length = 0;
     try {
@@ -42,6 +48,7 @@ export class PrincipalReader {
         return read.push(value) < 2;
       });
     } catch {
+      // Bytes that are not MessagePack contain no principal.
       return null;
     }
     const [name, principal] = read;

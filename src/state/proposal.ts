@@ -25,7 +25,7 @@ export type { Command, CommandKind } from './commands/command.ts';
  * repeats.ts), and it changes nothing. The id of a job is used in another proposal only after the first was refused.
  */
 export interface Proposal {
-  /** On whose behalf the commands are proposed. */
+  /** The principal on whose behalf the commands are proposed. */
   readonly principal: Principal;
   /**
    * The session of the proposing node, which is new at each start. The node resolves its proposals when it applies
@@ -36,7 +36,7 @@ export interface Proposal {
   readonly commands: readonly Command[];
 }
 
-/** The content of one data entry of the log. `at` is the leader's time; see `timeOf`. */
+/** The content of one data entry of the log. `at` is the leader's time; see `advanceClock`. */
 export interface EntryPayload {
   readonly at: Timestamp;
   readonly proposals: readonly Proposal[];

@@ -20,7 +20,7 @@ const MAX_REFUSING = 256;
 
 const NOTHING: ProposerRecord = { floor: 0, applied: [], refusing: [], refusingFloor: 0, index: 0 };
 
-/** `forgotten`: the proposal has no effect, and its result is no longer known. */
+/** Whether a proposal was applied before. A `forgotten` one has no effect, and its result is no longer known. */
 export type ProposalStatus = 'new' | 'repeated' | 'forgotten';
 
 export function classifyProposal(record: ProposerRecord | undefined, sequence: number): ProposalStatus {
@@ -30,7 +30,10 @@ export function classifyProposal(record: ProposerRecord | undefined, sequence: n
   return sequence <= record.refusingFloor || record.refusing.includes(sequence) ? 'forgotten' : 'repeated';
 }
 
-/** @param outcome `refusing`: at least one command was refused */
+/**
+ * Returns the record of a proposer with one more applied proposal.
+ * @param outcome `refusing` if at least one command was refused
+ */
 export function noteApplied(
   record: ProposerRecord | undefined,
   sequence: number,
@@ -50,8 +53,8 @@ export function noteApplied(
 }
 
 /**
- * The results of the first of two equal proposals, of which no command was refused.
- * @returns null when they are no longer known
+ * Returns the results of the first of two equal proposals, or null if they are no longer known. No command of the first
+ * may have been refused.
  */
 export function repeatedResults(state: ClusterState, commands: readonly Command[], by: Caller): CommandResult[] | null {
   const results: CommandResult[] = [];

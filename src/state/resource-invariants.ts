@@ -89,7 +89,7 @@ function isSameOrder(kept: ShareTurn, rebuilt: ShareTurn): boolean {
     kept.name === rebuilt.name &&
     kept.isOneQueue === rebuilt.isOneQueue &&
     below.length === wanted.length &&
-    wanted.every((one, i) => isSameTurn(below[i], one))
+    wanted.every((turn, i) => isSameTurn(below[i], turn))
   );
 }
 

@@ -7,8 +7,9 @@ import type { ClusterState } from '../tables/state.ts';
 import type { Caller, JobCaller } from './permissions.ts';
 
 /**
- * The principal with whose rights the work that a caller starts continues: its token, or the token of the submitter of a
- * job with access to its project. That token may allow more than the job, so store `limitedRightsOf` the caller too.
+ * Returns the principal with whose rights the work that a caller starts continues. This is the caller's token or, for a
+ * job with access to its project, the token of the job's submitter. That token may allow more than the job, so the
+ * result of `limitedRightsOf` for the caller must be stored too.
  */
 export function ownerFor(_state: ClusterState, caller: Caller): Principal | Refusal {
   if (caller.kind === 'system') return refuse('forbidden', 'only a client can own work');
@@ -16,19 +17,25 @@ export function ownerFor(_state: ClusterState, caller: Caller): Principal | Refu
   return caller.access?.state === 'granted' ? caller.access.submitter : refuseWithoutAccess(caller.access);
 }
 
-/** The `permitJob` of a command that a job may propose wherever its access to its project allows it. */
+/** Refuses a job without access to its project. This is the `permitJob` of the commands that need only that access. */
 export function permitWithAccess(_state: ClusterState, { access }: JobCaller): Refusal | null {
   return access?.state === 'granted' ? null : refuseWithoutAccess(access);
 }
 
-/** What a job that this caller submits or retries records of it. */
+/**
+ * Returns the field in which a job records the token of the caller that submits or retries it. Only a job with access
+ * to its project has that field.
+ */
 export function submitterOf({ tokens }: ClusterState, by: Caller, { access }: JobSpec): Pick<Job, 'submitterToken'> {
   if (access !== 'project' || by.kind === 'system') return {};
   if (by.kind === 'job') return by.job.submitterToken === undefined ? {} : { submitterToken: by.job.submitterToken };
   return { submitterToken: by.token === null ? 'local' : (tokens.get(by.token)?.firstId ?? by.token) };
 }
 
-/** The caller that creates a schedule or takes it over owns it, and its jobs are submitted as that principal. */
+/**
+ * Returns the caller as a principal that can be stored. A schedule stores the caller that created it or took it over,
+ * and submits its jobs as that principal.
+ */
 export function toPrincipal(caller: Caller): Principal {
   const token = 'token' in caller ? caller.token : null;
   return { id: caller.id, token, kind: caller.kind };

@@ -26,11 +26,11 @@ export type Caller =
   | {
       readonly kind: 'token' | 'local';
       readonly id: string;
-      /** Null: local. */
+      /** The id of the token, or null for a local caller. */
       readonly token: TokenId | null;
       readonly scopes: readonly Scope[];
       readonly grants?: readonly Grant[];
-      /** Null: it does not expire. */
+      /** The time at which the token expires, or null if it does not. */
       readonly until: Timestamp | null;
     }
   | JobCaller
@@ -44,22 +44,27 @@ export interface JobCaller extends JobRights {
   readonly job: LiveJob;
 }
 
-/** Who may propose commands of one kind. */
+/** The rule for who may propose commands of one kind. */
 export interface ProposalRule<Command = never> {
   readonly kind: string;
-  /** The scope that a client needs; null: no client may. */
+  /** The scope that a client needs, or null if no client may propose the command. */
   readonly scope: Scope | null;
-  /** `founding`: the cluster itself may only do so while it has no tokens, or in the proposal that creates it. */
+  /**
+   * Whether the cluster itself may propose the command. With `founding` it may do so only while it has no tokens, or in
+   * the proposal that creates the cluster.
+   */
   readonly system: 'may' | 'mayNot' | 'founding';
   /**
-   * The projects of what the command creates, changes or uses. A token that is limited to projects needs the scope in all
-   * of them. What does not exist has none. Absent: the command concerns the whole cluster.
+   * Returns the projects of the records that the command creates, changes or uses. A token that is limited to projects
+   * needs the scope in all of them. A record that does not exist has no project. A command without this function
+   * concerns the whole cluster.
    */
   readonly projectsOf?: (state: ClusterState, command: Command) => readonly string[];
-  /** Whether the caller may do it without the scope. Absent: never. */
+  /** Returns whether the caller may propose the command without the scope. Without this function, no caller may. */
   readonly permitAnyway?: (state: ClusterState, command: Command, caller: Caller) => boolean;
 }
 
+/** Looks up the current rights of a principal, and refuses a principal whose token is unknown or has expired. */
 export function identify(state: ClusterState, principal: Principal, at: Timestamp): Caller | Refusal {
   switch (principal.kind) {
     case 'system':
@@ -84,7 +89,7 @@ function identifyToken(state: ClusterState, principal: Principal, at: Timestamp)
   return { kind: 'token', id: `token:${name}`, token: id, scopes, grants, until: expiresAt };
 }
 
-/** Only the current attempt: its token ends with it. */
+/** Identifies a job by its token. The token is valid only during the attempt for which it was issued. */
 function identifyJob(state: ClusterState, { job: attempt }: Principal, at: Timestamp): Caller | Refusal {
   const job = attempt === undefined ? undefined : state.jobs.get(attempt.id);
   const isLive = job?.state === 'assigned' || job?.state === 'running';
@@ -95,14 +100,19 @@ function identifyJob(state: ClusterState, { job: attempt }: Principal, at: Times
   return { kind: 'job', id: jobPrincipalId(job.id), ...rightsOfJob(state, job, at), until: null, job };
 }
 
-/** A job with the rights of `own`. The `permitJob` of each command limits it. */
+/**
+ * Returns a job as a caller with the rights of `access: "own"`, which the `permitJob` of each command limits further.
+ */
 export function withoutAccess(job: LiveJob): JobCaller {
   return { kind: 'job', id: jobPrincipalId(job.id), scopes: JOB_SCOPES, until: null, job };
 }
 
 export const NOT_OWN = refuse('forbidden', 'a job may do this only to its own children and groups');
 
-/** @param founding whether the proposal with the command has created the cluster */
+/**
+ * Returns why the caller may not propose a command, or null if it may.
+ * @param founding whether the proposal that contains the command has created the cluster
+ */
 export function permit<Command>(
   state: ClusterState,
   caller: Caller,
@@ -134,7 +144,7 @@ function permitInProjects<Command>(
   return refuse('forbidden', `this needs the scope ${scope} in ${describeProject(caller, missing)}`);
 }
 
-/** Only callers who may see a project get its name. */
+/** Describes a project for a message, and names it only to callers that may see it. */
 function describeProject(caller: Rights, project: string): string {
   if (isVisibleTo(caller, project)) return `the project ${project}`;
   return project === DEFAULT_NAME ? 'the project default, which applies when none is specified' : 'that project';
@@ -144,22 +154,25 @@ export function isAdmin(caller: Caller): boolean {
   return (caller.kind === 'token' || caller.kind === 'local') && caller.scopes.includes('admin');
 }
 
-/** Whether it is a token with rights only in some projects. */
+/** Returns whether the caller is a token with rights only in some projects. */
 export function isLimited(caller: Caller): boolean {
   return caller.kind === 'token' && (caller.grants ?? []).length > 0 && !allows(caller.scopes, 'jobs:read');
 }
 
-/** Whether the caller has the scope in a project. What a job may do is decided elsewhere. */
+/**
+ * Returns whether the caller has the scope in a project. Only tokens are checked here, and the rights of jobs
+ * elsewhere.
+ */
 export function mayIn(caller: Caller, scope: Scope, project: string): boolean {
   return caller.kind !== 'token' || allowsIn(caller, scope, project);
 }
 
-/** Whether the caller may learn that a project is in use. */
+/** Returns whether the caller may learn that a project is in use. */
 export function mayKnow(caller: Caller, project: string): boolean {
   return caller.kind !== 'token' || isVisibleTo(caller, project);
 }
 
-/** A token can create only tokens with scopes that it has itself, and none that outlives it. */
+/** Refuses a new token that has scopes which its creator lacks, or that would outlive its creator. */
 export function permitDelegation(
   caller: Caller,
   { scopes, grants = [], expiresAt }: Pick<TokenRecord, 'scopes' | 'grants' | 'expiresAt'>,
@@ -182,13 +195,13 @@ export function permitDelegation(
 }
 
 export interface JobRights extends Rights {
-  /** Absent: the job has not asked for access to its project. */
+  /** The job's access to its project. It is absent if the job has not requested any. */
   readonly access?: JobAccess;
 }
 
 type Tokens = Pick<ClusterState, 'tokens' | 'cluster'>;
 
-/** What the token of a running job may do at this time. */
+/** Returns what the token of a running job may do at this time. */
 export function rightsOfJob(state: Tokens, { spec, plan, limits, submitterToken }: Job, at: Timestamp): JobRights {
   const inProject = { projects: [plan.project], scopes: JOB_SCOPES, ...limits };
   if (spec.access !== 'project') {

@@ -11,15 +11,16 @@ import type { ClusterState } from '../tables/state.ts';
 import type { TableName } from '../tables/table-names.ts';
 import { type Caller, mayKnow } from './permissions.ts';
 
-/** The projects to which things belong. What does not exist has none. */
+/** This file finds the projects to which records belong. A record that does not exist has no project. */
 
 export function projectOfSpec({ project = DEFAULT_NAME }: Pick<JobSpec, 'project'>): string {
   return project;
 }
 
 /**
- * Of a final job, which the state does not hold, a command may still concern the children. Those of a live one follow it,
- * whatever their project: only who may change that job could submit them below it.
+ * Returns the projects that a command on a job concerns. A final job is no longer in the state, but the command may
+ * still affect its children, so their projects are returned. For an unfinished job, its own project is enough: only a
+ * caller that may change the job could have submitted its children.
  */
 export function projectsOfJob(
   { jobs, relations }: ClusterState,
@@ -47,9 +48,9 @@ export function projectsOfSchedule({ schedules }: ClusterState, name: ScopedName
 }
 
 /**
- * Refuses names of projects that differ only in case from those that administrators have used before.
- * They are compared exactly, so the new ones would have rights or settings that no job gets. Names that are in use
- * already stay possible.
+ * Refuses project names that differ only in case from names that administrators have used before. Names are compared
+ * exactly elsewhere, so the new name would have rights or settings that no job gets. A name that is already in use is
+ * accepted.
  * @param names names of projects, or patterns such as `team-a/*`
  */
 export function refuseSimilarProjects(state: ClusterState, caller: Caller, names: readonly string[]): Refusal | null {
@@ -57,11 +58,11 @@ export function refuseSimilarProjects(state: ClusterState, caller: Caller, names
   const byLowerCase = Map.groupBy(known, (name) => name.toLowerCase());
   for (const pattern of names) {
     const name = pattern.replace(/\/\*$/, '');
-    const unknown = withProjectsAbove(name).find((one) => !known.has(one));
+    const unknown = withProjectsAbove(name).find((other) => !known.has(other));
     if (unknown === undefined) continue;
     const similar = byLowerCase.get(unknown.toLowerCase()) ?? [];
     // The order in which names are found depends on when a replica was started.
-    const [first] = similar.filter((one) => mayKnow(caller, one)).toSorted();
+    const [first] = similar.filter((other) => mayKnow(caller, other)).toSorted();
     if (first === undefined) continue;
     return refuse('conflict', `${unknown} differs only in case from the existing project ${first}`);
   }
@@ -72,7 +73,10 @@ export function projectsIn(grants: readonly Grant[]): readonly string[] {
   return grants.flatMap(({ projects }) => projects);
 }
 
-/** The names that jobs use would be too many to compare. */
+/**
+ * Yields the project names in settings, tokens and identity providers. The names that jobs use are left out, because
+ * they would be too many to compare.
+ */
 function* namesOfAdministrators({ projects, tokens, identityProviders }: ClusterState): Generator<string, void> {
   yield* projects.keys();
   // The rights of an identity follow from the rules of its provider.
@@ -83,7 +87,7 @@ function* namesOfAdministrators({ projects, tokens, identityProviders }: Cluster
   }
 }
 
-/** The project and those that contain it, the outermost first. */
+/** Returns the project and those that contain it, the outermost first. */
 function withProjectsAbove(name: string): readonly string[] {
   const above = projectAbove(name);
   return above === null ? [name] : [...withProjectsAbove(above), name];
@@ -93,12 +97,11 @@ function withProjectsAbove(name: string): readonly string[] {
 const LISTED_PROJECTS = 10;
 
 /**
- * Finds the record that a caller means by a name. Without a project it is the only one for which the caller has the
- * scope.
- *
- * @param choose picks one of several; undefined: the name is ambiguous
- * @returns null if there is none, or none that the caller may know of
- * @throws Rejection `conflict` if there are several; `forbidden` if the caller may know of it but lacks the scope
+ * Finds the record that a caller means by a name. If the name has no project, this is the only record of that name for
+ * which the caller has the scope.
+ * @param choose picks one of several records, or returns undefined if the name is ambiguous
+ * @returns null if there is no record that the caller may see
+ * @throws Rejection `conflict` if there are several; `forbidden` if the caller may see the record but lacks the scope
  */
 export function findNamed<Value>(
   table: Pick<ProjectTable<TableName, Value>, 'named' | 'nameOf'>,
@@ -110,12 +113,12 @@ export function findNamed<Value>(
   const visible = table
     .named(name)
     .map((value) => ({ value, project: table.nameOf(value).project }))
-    .filter((one) => (project === undefined || one.project === project) && isVisibleTo(caller, one.project));
-  const allowed = visible.filter((one) => allowsIn(caller, scope, one.project));
+    .filter((entry) => (project === undefined || entry.project === project) && isVisibleTo(caller, entry.project));
+  const allowed = visible.filter((entry) => allowsIn(caller, scope, entry.project));
   if (allowed.length > 1) {
     const chosen = choose?.(allowed.map(({ value }) => value));
     if (chosen !== undefined) return chosen;
-    const listed = allowed.slice(0, LISTED_PROJECTS).map((one) => one.project);
+    const listed = allowed.slice(0, LISTED_PROJECTS).map((entry) => entry.project);
     const more = allowed.length > listed.length ? ` and ${allowed.length - listed.length} more` : '';
     const message = `${name} exists in the projects ${listed.join(', ')}${more}: specify the project`;
     throw new Rejection('conflict', message, { field: 'project' });

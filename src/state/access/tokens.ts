@@ -10,7 +10,7 @@ import type { JoinTokenRecord, RunnerRecord, TokenRecord } from '../tables/recor
 import type { ClusterState } from '../tables/state.ts';
 import type { Caller } from './permissions.ts';
 
-/** How tokens depend on each other, which of them a caller may end, and what ends with them. */
+/** This file defines how tokens depend on each other, which of them a caller may revoke, and what ends with them. */
 
 interface Created {
   readonly id: TokenId;
@@ -18,8 +18,8 @@ interface Created {
 }
 
 /**
- * The tokens and all that were created with them, directly or not, also join tokens. Left out are `kept` and those that
- * it created.
+ * Returns the given tokens and all tokens and join tokens that were created with them, directly or indirectly. The
+ * token `kept` and the tokens that it created are left out.
  */
 export function withCreated(
   { tokens, joinTokens }: ClusterState,
@@ -36,19 +36,23 @@ export function withCreated(
   return found;
 }
 
-/** Lets the tokens that these have created count as created with `creator`, or with none. */
+/**
+ * Records `creator` as the creator of all tokens that were created with one of `ids`. If it is undefined, they have no
+ * creator afterwards.
+ */
 export function handOverCreated(changes: ChangeSet, ids: ReadonlySet<TokenId>, creator: TokenId | undefined): void {
   const { tokens, joinTokens } = changes.state;
   const isOrphan = ({ createdWith }: Created): boolean => createdWith !== undefined && ids.has(createdWith);
-  for (const one of tokens.values()) if (isOrphan(one)) changes.put(tokens, one.id, withCreator(one, creator));
-  for (const one of joinTokens.values()) if (isOrphan(one)) changes.put(joinTokens, one.id, withCreator(one, creator));
+  for (const token of tokens.values()) if (isOrphan(token)) changes.put(tokens, token.id, withCreator(token, creator));
+  for (const token of joinTokens.values())
+    if (isOrphan(token)) changes.put(joinTokens, token.id, withCreator(token, creator));
 }
 
 function withCreator<One extends Created>({ createdWith: _, ...rest }: One, creator: TokenId | undefined) {
   return creator === undefined ? rest : { ...rest, createdWith: creator };
 }
 
-/** A token controls only tokens that it could have created, so that it cannot lock out a stronger one. */
+/** Refuses control of a token that the caller could not have created, so that it cannot lock out a stronger one. */
 export function permitControl(caller: Rights, token: TokenRecord | JoinTokenRecord): Refusal | null {
   const missing = scopeLacked(caller, token);
   if (missing === null) return null;
@@ -64,8 +68,8 @@ function scopeLacked(caller: Rights, token: TokenRecord | JoinTokenRecord): Scop
 }
 
 /**
- * Refuses to end these tokens if an administrator is among them, and none is left that does not expire. A cluster that is
- * open on loopback needs none.
+ * Refuses to end these tokens if that would remove the last administrator token without an expiry. A cluster that is
+ * open on loopback needs no such token.
  */
 export function refuseLastAdmin({ cluster, tokens }: ClusterState, ending: ReadonlySet<TokenId>): Refusal | null {
   const isAdmin = ({ scopes, expiresAt }: TokenRecord): boolean => scopes.includes('admin') && expiresAt === null;
@@ -74,7 +78,9 @@ export function refuseLastAdmin({ cluster, tokens }: ClusterState, ending: Reado
   return isLast ? refuse('conflict', 'no admin token without an expiry would remain: create one first') : null;
 }
 
-/** A login ends after some hours, and the schedules that it created would end with it. */
+/**
+ * Refuses a login as the owner of a schedule. A login expires after some hours, and the schedule would stop with it.
+ */
 export function refuseLogin(state: ClusterState, caller: Caller): Refusal | null {
   if (!clusterHas(state, 'schedulesRefuseLogins') || caller.kind !== 'token' || !isOfLogin(state, caller.token))
     return null;
@@ -82,7 +88,7 @@ export function refuseLogin(state: ClusterState, caller: Caller): Refusal | null
   return refuse('forbidden', `a schedule would stop when your login expires: ${remedy}`);
 }
 
-/** Whether it is the token of a login, or was created with one. */
+/** Returns whether a token is that of a login, or was created with one, directly or indirectly. */
 function isOfLogin({ tokens }: ClusterState, id: TokenId | null): boolean {
   for (let token = tokens.get(id as TokenId); token !== undefined; token = tokens.get(token.createdWith as TokenId)) {
     if (token.provider !== undefined) return true;
@@ -114,16 +120,16 @@ export function moveUses(changes: ChangeSet, from: TokenId, to: TokenId): void {
     principal.token === from ? { ...principal, token: to } : principal;
   for (const schedule of state.schedules.values()) {
     const { owner, buffered } = schedule;
-    // A firing that waits belongs to the token that triggered it.
+    // A buffered firing belongs to the token that triggered it, which need not be the owner.
     if (owner.token !== from && buffered?.by.token !== from) continue;
     const waiting = buffered && { ...buffered, by: moved(buffered.by) };
     changes.putSchedule({ ...schedule, owner: moved(owner), buffered: waiting, index: now.index });
   }
   for (const layer of hooksOf(state)) layer.moveToken?.(changes, from, to);
-  for (const one of usesOf(state, new Set([from])).runners) {
-    if (one.hosted) changes.putRunner({ ...one, hosted: { ...one.hosted, token: to } });
-    if (one.worker) changes.putRunner({ ...one, worker: { ...one.worker, token: to } });
+  for (const runner of usesOf(state, new Set([from])).runners) {
+    if (runner.hosted) changes.putRunner({ ...runner, hosted: { ...runner.hosted, token: to } });
+    if (runner.worker) changes.putRunner({ ...runner, worker: { ...runner.worker, token: to } });
   }
-  for (const [id, one] of state.workerCredentials)
-    if (one.token === from) changes.put(state.workerCredentials, id, { ...one, token: to });
+  for (const [id, credential] of state.workerCredentials)
+    if (credential.token === from) changes.put(state.workerCredentials, id, { ...credential, token: to });
 }

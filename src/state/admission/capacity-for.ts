@@ -21,15 +21,16 @@ import { isolateChild } from './child-jobs.ts';
 import { limitJob } from './limited-jobs.ts';
 import { demandOverLimit, isolateForQueue, planOrRefuse } from './planning.ts';
 
+/** The capacity of one platform for jobs with a given spec. */
 export interface PlatformCapacity {
   readonly os: string;
   readonly arch: string;
   readonly runners: number;
-  /** How many such jobs they and the machines of `pools` hold together when they are idle. */
+  /** The number of such jobs that the runners and the machines of `pools` hold together when they are idle. */
   readonly jobs: number;
-  /** Absent: no pool can add a machine. */
+  /** The pools that can add machines. It is absent if there are none. */
   readonly pools?: readonly PoolRoom[];
-  /** The labels of their devices that suit the job. Absent: the job requests no custom resource. */
+  /** The labels of the runners' devices that suit the job. It is absent if the job requests no custom resource. */
   readonly devices?: readonly Device['labels'][];
   /** Whether a job of another group waits for these resources. */
   readonly contended?: boolean;
@@ -43,9 +44,9 @@ const RULE = {
 } as const;
 
 /**
- * The ready runners of members and workers that could run a job of this caller, and the machines that pools can add,
- * with the largest platform first. The job gets the isolation and the constraints that the limits of the caller and of
- * its queue would add.
+ * Returns the ready runners of members and workers that could run a job of this caller, and the machines that pools can
+ * add. They are grouped by platform, the largest first. The job is judged with the isolation and the constraints that
+ * the limits of the caller and of its queue would add.
  */
 export function capacityFor(
   state: ClusterState,
@@ -93,7 +94,7 @@ export function capacityFor(
   return [...platforms.values()].sort((a, b) => b.jobs - a.jobs);
 }
 
-/** For each requested kind, how many such jobs the suitable devices of a runner serve at once. */
+/** Returns, for each requested kind of device, how many such jobs the suitable devices of a runner serve at once. */
 function jobsOnDevices(runner: RunnerRecord, plan: JobPlan): number[] {
   return requestedKinds(runner, plan).map((kind) =>
     Math.floor(suitableDevices(runner, plan, kind).length / deviceCount(plan.demand.custom, kind)),
@@ -105,7 +106,10 @@ function labelsOfSuitable(runner: RunnerRecord, plan: JobPlan, kind: string): re
   return suitableDevices(runner, plan, kind).map(({ labels }) => labels);
 }
 
-/** One of each class of queued jobs that need these resources too, are in another group, and have no lower priority. */
+/**
+ * Returns one plan from each class of queued jobs that need these resources too, are in another group, and have no
+ * lower priority.
+ */
 function rivalsOf(state: ClusterState, { group, priority }: JobPlan, kinds: readonly string[]): readonly JobPlan[] {
   return [...state.queue.queues.values()]
     .filter(({ name }) => settingsOf(state, name).state !== 'paused')
@@ -121,13 +125,13 @@ function rivalsOf(state: ClusterState, { group, priority }: JobPlan, kinds: read
 /** What a pool can add to the ready runners. */
 export interface PoolRoom {
   readonly pool: Pool;
-  /** Including those that are starting, and those that would replace draining ones. */
+  /** The number of further machines, including those that are starting and those that would replace draining ones. */
   readonly machines: number;
-  /** How many such jobs they hold together. */
+  /** The number of such jobs that these machines hold together. */
   readonly jobs: number;
 }
 
-/** The pools that could run such a job and do not have their `max` of ready machines. */
+/** Returns the pools that could run such a job and have fewer than their `max` of ready machines. */
 export function roomInPools({ pools, machines, runners }: ClusterState, wanted: WantedOfPool): PoolRoom[] {
   const fitting = pools.size === 0 ? [] : poolsFor(pools.values(), wanted);
   if (fitting.length === 0) return [];
@@ -142,7 +146,7 @@ export function roomInPools({ pools, machines, runners }: ClusterState, wanted: 
   });
 }
 
-/** Whether a pool would request a machine now if a job needed one. */
+/** Returns whether a pool would request a machine now if a job needed one. */
 export function mayGrow({ state, problem }: Pool, now: Timestamp): boolean {
   return state === 'active' && (problem === null || problem.retryAt <= now);
 }

@@ -8,9 +8,12 @@ import { projectOfSpec } from '../access/projects.ts';
 import { refusePrivateSecrets, secretsOf } from '../tables/secrets.ts';
 import type { ClusterState } from '../tables/state.ts';
 
-/** What a job may submit with its own token. */
+/** This file decides what a job may submit with its own token. */
 
-/** A job submits its own children, to its own group or to one that it created. */
+/**
+ * Returns why a job may not submit a spec, or null if it may. A job submits only its own children, and only to its own
+ * group or to one that it created.
+ */
 export function permitChild(
   state: ClusterState,
   caller: JobCaller,
@@ -36,12 +39,19 @@ export function permitChild(
   return refuse('forbidden', 'caches: a job cannot use those of another project through its children', 'caches');
 }
 
-/** Caches are what later jobs of a project run. Without the ancestors, a child could get them for its own children. */
+/**
+ * Returns whether a child's project differs from that of any of its ancestors. Such a child may use no caches, because
+ * later jobs of the project run what the caches contain. If only the parent counted, a child could reach the caches
+ * through its own children.
+ */
 export function isFromOtherProject({ plan, fromOtherProject }: LiveJob, child: JobSpec): boolean {
   return fromOtherProject === true || projectOfSpec(child) !== plan.project;
 }
 
-/** A job passes on only secrets that it has itself: a child must not give it those of other jobs of its project. */
+/**
+ * Returns whether the parent has every secret that the child names. Otherwise a job could obtain the secrets of other
+ * jobs of its project through a child.
+ */
 function sharesSecrets({ plan, spec }: LiveJob, child: JobSpec): boolean {
   const named = secretsOf(child);
   const own: readonly string[] = spec.secrets ?? [];
@@ -49,8 +59,8 @@ function sharesSecrets({ plan, spec }: LiveJob, child: JobSpec): boolean {
 }
 
 /**
- * The spec of a child that a job submits itself. It is isolated at least as its parent is: a job in a sandbox could
- * otherwise leave it through a child. What the child leaves open is taken from the parent.
+ * Returns the spec of a child that a job submits itself, isolated at least as strictly as the parent. A job in a
+ * sandbox could otherwise escape through a child. Settings that the child omits are taken from the parent.
  */
 export function isolateChild(parent: Omit<Enclosure, 'secrets'>, child: JobSpec): JobSpec | Refusal {
   const own = parent.isolation;

@@ -26,10 +26,10 @@ import type { AttemptEnd, AttemptOutcome, Outcome, Outputs, Placement, Usage } f
 import type { JobSpec } from '../../jobs/spec.ts';
 import type { Resources } from '../../resources/resources.ts';
 
-/** Checks of values that several commands carry. */
+/** This file checks the values that several commands carry. */
 
 const MAX_ADDRESSES = 64;
-/** Levels of nesting in a job spec. The edge accepts no spec with more than five. */
+/** The maximum nesting depth of a job spec. The API accepts no spec with more than five levels. */
 const MAX_SPEC_DEPTH = 16;
 
 export const isLabels = recordOf(isString);
@@ -46,8 +46,8 @@ export const isResources = shape({
 const isSecretNames = optional(listOf(LIMITS.jobSecrets, isKeyPart));
 
 /**
- * A job spec is JSON. MessagePack holds more: integers of any size, dates and cyclic values. Its other fields are checked
- * when it is planned (`planOrRefuse`).
+ * Checks that a job spec is JSON. MessagePack can hold more: integers of any size, dates and cyclic values. The fields
+ * other than `secrets` are checked when the job is planned (`planOrRefuse`).
  */
 export const isSpec = (value: unknown): value is JobSpec =>
   isObject(value) && isJson(value, MAX_SPEC_DEPTH) && isSecretNames(value['secrets']);
@@ -140,5 +140,5 @@ const isEndedAttempt = shape({
 });
 const isAttempts = listOf(LIMITS.attempts, isEndedAttempt);
 
-/** All attempts of a job that have ended, counted from 1 without gaps. */
+/** Checks the list of a job's ended attempts, which are numbered from 1 without gaps. */
 export const isPast = where(isAttempts, (past) => past.every(({ attempt }, i) => attempt === i + 1));

@@ -1,4 +1,4 @@
-// How full each limit is that fills up with age, and when that is a reason to warn. `apply` does not use this.
+// This file computes how full the limits are that fill up over time, and when to warn. `apply` does not use it.
 import { type FillingLimit, LIMIT_GUIDE } from '../../base/limit-guide.ts';
 import type { LimitName } from '../../base/limits.ts';
 import { projectAbove } from '../../projects/project-settings.ts';
@@ -7,6 +7,7 @@ import { hooksOf, type LayerHooks } from '../tables/layer-hooks.ts';
 import { limitOf } from '../tables/limit-of.ts';
 import type { ClusterState } from '../tables/state.ts';
 
+/** How much of a limit is used. */
 export interface Fill {
   readonly used: number;
   readonly max: number;
@@ -14,29 +15,38 @@ export interface Fill {
 
 export interface LimitUse extends Fill {
   readonly limit: FillingLimit;
-  /** Null for a limit of the cluster or of a member. */
+  /** The project that the limit applies to, or null for a limit of the cluster or of a member. */
   readonly project: string | null;
 }
 
 /** The content that cannot be evicted, in bytes. */
 export interface KeptContent {
-  /** By top-level project, with one copy of each blob. `max` is its share, and infinite if it has none. */
+  /**
+   * The bytes of each top-level project, counting one copy of each blob. `max` is the project's share, and infinite if
+   * it has none.
+   */
   readonly shares: ReadonlyMap<string, Fill>;
-  /** The inputs of jobs and schedules, by the projects that have any. */
+  /** The bytes in the inputs of jobs and schedules, for each project that has any. */
   readonly inputs: ReadonlyMap<string, number>;
-  /** The part of all that falls to this member, and its capacity. With a bucket: all, and the space of the bucket. */
+  /**
+   * This member's part of all such content, and its capacity. With a bucket, it is all such content and the space of
+   * the bucket.
+   */
   readonly store: Fill;
 }
 
-/** What the replicated state does not say. Null: this member does not know it now, and its limits are left out. */
+/**
+ * The values that are not in the replicated state. A value is null if this member does not know it now, and its limits
+ * are then left out.
+ */
 export interface Measurements {
   readonly content: KeptContent | null;
-  /** In bytes. */
+  /** The used and the maximum size of the heap, in bytes. */
   readonly heap: Fill | null;
   readonly finalJobs: number | null;
 }
 
-/** The part of a limit from which there is a warning. deploy/monitoring/alerts.yml has the same values. */
+/** The fraction of a limit at which a warning begins. deploy/monitoring/alerts.yml has the same values. */
 const WARNING_PARTS = {
   refuses: 0.8,
   /** Nothing is lost below the limit, but records that expire keep a full table slightly below it. */
@@ -51,7 +61,7 @@ const CORE_COUNTS: LayerHooks['limitUses'] = {
   groups: ({ holdings }) => holdings.groups.total,
   schedules: ({ holdings }) => holdings.schedules.total,
   secrets: ({ holdings }) => holdings.secrets.total,
-  // The other names give way before they fill these two.
+  // Only lasting names count towards these two limits, because the others are evicted before a limit is reached.
   contentNames: ({ names }) => names.lasting.contentNames,
   allContentParts: ({ names }) => names.lasting.allContentParts,
   // The limit applies to both kinds separately.
@@ -67,7 +77,10 @@ const CORE_COUNTS: LayerHooks['limitUses'] = {
   identityProviders: ({ identityProviders }) => identityProviders.size,
 };
 
-/** The use of all limits that fill up with age. The time grows with the projects and runners, but not with history. */
+/**
+ * Returns the use of all limits that fill up over time. The cost grows with the number of projects and runners, but not
+ * with the history.
+ */
 export function limitUses(state: ClusterState, { content, heap, finalJobs }: Measurements): readonly LimitUse[] {
   const counts = [CORE_COUNTS, ...hooksOf(state).map((layer) => layer.limitUses)];
   const uses = counts.flatMap((some = {}) =>
@@ -93,7 +106,7 @@ export function byUrgency(a: LimitUse, b: LimitUse): number {
   return Number(needsWarning(b)) - Number(needsWarning(a)) || usedPart(b) - usedPart(a);
 }
 
-/** A limit of 0 counts as full. */
+/** Returns the used fraction of a limit. A limit of 0 counts as full. */
 export function usedPart({ used, max }: Fill): number {
   return max === 0 ? 1 : used / max;
 }
@@ -106,7 +119,7 @@ function* quotaUses(state: ClusterState, ownInputs: KeptContent['inputs']): Gene
   const inputs = withProjectsBelow(ownInputs);
   for (const [project, { limits }] of state.projects) {
     const { files, logs } = state.storedBytes.get(project) ?? NOTHING_STORED;
-    // The other names give way before they fill the limit.
+    // Only lasting names count, because the others are evicted before the limit is reached.
     const used = files + state.names.lasting.bytes.of(project) + (inputs.get(project) ?? 0);
     if (limits.storageBytes !== null) yield { limit: 'storage', project, used, max: limits.storageBytes };
     if (limits.logBytes !== null) yield { limit: 'logs', project, used: logs, max: limits.logBytes };

@@ -30,15 +30,17 @@ import { isolateChild } from './child-jobs.ts';
 import { planOrRefuse } from './planning.ts';
 import { PRIVILEGED_BY_JOB, refusePrivileged } from './privileged-jobs.ts';
 
+/** A spec after the limits of its submitter have been applied. */
 export interface LimitedJob {
   readonly spec: JobSpec;
-  /** What its children may use. Absent: its submitter is not limited to projects. */
+  /** The limits for the job's children. They are absent if the submitter is not limited to projects. */
   readonly limits?: JobLimits;
 }
 
 /**
- * A job as a token that is limited to projects, or a job of such a token, may submit it, or why it may not. The job runs
- * in a sandbox if it leaves that open: as a plain process it could reach what belongs to other projects.
+ * Applies the caller's limits to a spec, or refuses the spec. Limits exist for tokens that are limited to projects, and
+ * for the jobs of such tokens. A limited job that chooses no isolation runs in a sandbox, because as a plain process it
+ * could reach what belongs to other projects.
  */
 export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
   const unprivileged = refusePrivileged(caller, spec);
@@ -46,7 +48,8 @@ export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
   if (caller.kind === 'job') return limitChild(caller, spec);
   if (caller.kind !== 'token') return { spec };
   const { project = DEFAULT_NAME } = spec;
-  const lacking = spec.access === 'project' ? ACCESS_SCOPES.find((one) => !allowsIn(caller, one, project)) : undefined;
+  const lacking =
+    spec.access === 'project' ? ACCESS_SCOPES.find((scope) => !allowsIn(caller, scope, project)) : undefined;
   if (lacking !== undefined) {
     return refuse('forbidden', `access: "project" needs the scope ${lacking} in the project of the job`, 'access');
   }
@@ -66,9 +69,9 @@ export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
 }
 
 /**
- * As `limitJob`, for a spec that another token may have written: the narrower limits apply. A stronger caller would
- * otherwise lend its rights to a command that it has not chosen.
- * @param written the limits of that token; undefined: it had none
+ * Applies limits like `limitJob`, but to a spec that another token may have written. The narrower limits apply, or else
+ * a stronger caller would lend its rights to a command that it has not chosen.
+ * @param written the limits of the token that wrote the spec, or undefined if it had none
  */
 export function limitStoredJob(caller: Caller, spec: JobSpec, written: JobLimits | undefined): LimitedJob | Refusal {
   const limited = limitJob(caller, spec);
@@ -79,7 +82,7 @@ export function limitStoredJob(caller: Caller, spec: JobSpec, written: JobLimits
   return refuse('forbidden', `the job was written with a token whose limits conflict with yours: ${remedy}`);
 }
 
-/** The rights of a caller whose jobs in a project are limited; undefined if they are not. */
+/** Returns the rights of a caller whose jobs in a project are limited, or undefined if they are not limited. */
 export function limitedRightsOf(state: ClusterState, caller: Caller, project: string): Author | undefined {
   if (caller.kind === 'job') return rightsOfParent(state, caller.job, project);
   if (caller.kind !== 'token' || submissionGrants(caller, project) === null) return undefined;
@@ -89,7 +92,7 @@ export function limitedRightsOf(state: ClusterState, caller: Caller, project: st
 /** Limits of any kind keep the jobs of a pipeline that a job starts, and their descendants, in its project. */
 const NO_LIMITS: JobLimits = { priority: LIMITS.priorityMax, isolation: [...SEPARATED, 'process'] };
 
-/** What is submitted on behalf of a job may do no more than its children. */
+/** Returns the rights for work that is submitted on behalf of a job, which may do no more than the job's children. */
 function rightsOfParent(
   state: ClusterState,
   { spec, limits, depth = 0, inCi }: Job,
@@ -110,8 +113,9 @@ function rightsOfParent(
 }
 
 /**
- * As `limitStoredJob`, for a spec that the cluster has not seen yet, such as the next job of a stored pipeline.
- * @param author the rights with which it was written; undefined: they were not limited
+ * Applies limits like `limitStoredJob`, but to a spec that the cluster has not seen yet, such as the next job of a
+ * stored pipeline.
+ * @param author the rights with which the spec was written, or undefined if they were not limited
  */
 export function limitAuthoredJob(author: Author | undefined, caller: Caller, given: JobSpec): LimitedJob | Refusal {
   if (author === undefined) return limitJob(caller, given);
@@ -123,19 +127,21 @@ export function limitAuthoredJob(author: Author | undefined, caller: Caller, giv
   return isRefusal(written) ? written : limitStoredJob(caller, spec, written.limits);
 }
 
-/** Null: each allows something that the other does not. */
+/** Returns the narrower of two sets of limits, or null if each allows something that the other does not. */
 function narrowerOf(
   { priority: first, ...one }: JobLimits,
   { priority: second, ...other }: JobLimits,
 ): JobLimits | null {
-  const limits = areWithin(other, one) ? one : areWithin(one, other) ? other : null;
+  let limits: JobLimits | null = null;
+  if (areWithin(other, one)) limits = one;
+  else if (areWithin(one, other)) limits = other;
   const priority = Math.min(first ?? Infinity, second ?? Infinity);
-  // Without a highest priority, those above the default count only within the project.
+  // If limits name no highest priority, priorities above the default count only within the project.
   const isConfined = (first === undefined || second === undefined) && priority > DEFAULT_PRIORITY;
   return limits === null || isConfined ? limits : { ...limits, priority };
 }
 
-/** A child could otherwise do what its parent may not. */
+/** Applies a job's limits to its child, which could otherwise do what the parent may not. */
 function limitChild({ job, access }: JobCaller, child: JobSpec): LimitedJob | Refusal {
   const { limits, plan, spec: parent } = job;
   if (child.access === 'project' && access?.state !== 'granted') {
@@ -155,13 +161,13 @@ function limitChild({ job, access }: JobCaller, child: JobSpec): LimitedJob | Re
   return refusal ?? { spec: complete(spec, limits), limits };
 }
 
-/** The edge has validated the spec; a malformed one in the log must not stop the replicas. */
+/** Refuses a malformed spec. The API validates specs, but a malformed one in the log must not stop the replicas. */
 function refuseMalformed(spec: JobSpec): Refusal | null {
   const plan = planOrRefuse(spec);
   return isRefusal(plan) ? plan : null;
 }
 
-/** Chooses what the spec leaves open so that it is within the limits. */
+/** Fills in the settings that the spec omits, so that the job is within the limits. */
 function complete(spec: JobSpec, { priority = DEFAULT_PRIORITY, isolation = SEPARATED, pools }: JobLimits): JobSpec {
   const isLowered = spec.priority === undefined && priority < DEFAULT_PRIORITY;
   const isSeparated = isolationOf(spec) === null && !isolation.includes('process');
@@ -175,12 +181,12 @@ function complete(spec: JobSpec, { priority = DEFAULT_PRIORITY, isolation = SEPA
   };
 }
 
-/** The constraint that keeps the jobs of a limited token on its runners. */
+/** Returns the constraint that keeps the jobs of a limited token on its runners. */
 function constraintTo(pools: readonly string[]): string {
   return formatConstraint({ label: 'pool', operator: 'in', values: pools });
 }
 
-/** The spec of a job without the constraint that its limits have added. */
+/** Returns the spec of a job without the constraint on pools that its limits have added. */
 export function withoutPools({ spec, limits }: Pick<Job, 'spec' | 'limits'>): JobSpec {
   const { constraints, ...rest } = spec;
   if (constraints === undefined || limits?.pools === undefined) return spec;
@@ -191,7 +197,7 @@ export function withoutPools({ spec, limits }: Pick<Job, 'spec' | 'limits'>): Jo
 
 type Refuse<Limit> = (limit: Limit | undefined, spec: JobSpec) => Refusal | null;
 
-/** Why a job is not within a limit. */
+/** For each limit, a function that returns why a job is not within it, or null. */
 const REFUSALS: { readonly [Name in keyof Required<JobLimits>]: Refuse<JobLimits[Name]> } = {
   queues(queues, { queue = DEFAULT_NAME }) {
     if (queues === undefined || isAmong(queues, queue)) return null;
@@ -202,7 +208,7 @@ const REFUSALS: { readonly [Name in keyof Required<JobLimits>]: Refuse<JobLimits
     return refuse('forbidden', `priority: at most ${highest} may be used here`, 'priority');
   },
   isolation(allowed = SEPARATED, spec) {
-    // A job that leaves it open runs in a sandbox, unless it may be a plain process.
+    // A job that chooses no isolation runs in a sandbox, unless it may be a plain process.
     const chosen = isolationOf(spec) ?? (allowed.includes('process') ? 'process' : 'sandbox');
     if (allowed.includes(chosen)) return null;
     const field = chosen === 'image' ? 'image' : 'isolation';
@@ -235,8 +241,8 @@ function refusalBy(limits: JobLimits, spec: JobSpec): Refusal | null {
 }
 
 /**
- * Refuses images whose name could be that of another project, whether there is one or not: the answer must not depend on
- * what other projects have.
+ * Refuses images whose name could be that of another project, whether there is one or not: the answer must not depend
+ * on what other projects have.
  */
 function refuseImages(
   spec: JobSpec,
@@ -255,8 +261,9 @@ function refuseImages(
 }
 
 /**
- * Priorities come before shares, so a team could take the whole cluster with a high one. Unless its grant names a highest
- * priority, what a limited token asks for above the default therefore counts only within the project.
+ * Returns the plan with the scope of its priority. Priorities come before shares, so a team could occupy the whole
+ * cluster with a high one. A priority above the default from a limited token therefore counts only within the project,
+ * unless the token's grant names a highest priority.
  */
 export function scopePriority(
   state: ClusterState,
@@ -269,7 +276,7 @@ export function scopePriority(
     : { plan };
 }
 
-/** A token whose high priorities count only within its project must not obtain one whose priorities count everywhere. */
+/** Refuses a token whose high priorities count everywhere to a caller whose own count only within its project. */
 export function refuseWiderPriority(
   state: ClusterState,
   caller: Caller,

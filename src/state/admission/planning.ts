@@ -42,7 +42,10 @@ export function planSubmission(
   return { spec: ownCopy(spec), plan };
 }
 
-/** The spec with the isolation that the job's queue sets for jobs that do not choose; or a refusal of what it chose. */
+/**
+ * Returns the spec with the isolation that the job's queue sets for jobs that choose none. Refuses an isolation that
+ * the queue does not allow.
+ */
 export function isolateForQueue(state: ClusterState, spec: JobSpec): JobSpec | Refusal {
   const queue = spec.queue ?? DEFAULT_NAME;
   const { isolation: allowed } = settingsOf(state, queue);
@@ -88,19 +91,21 @@ const isDependencies = listOf(
 const isOutcomes = listOf(OUTCOMES.length, oneOf(...OUTCOMES));
 
 /**
- * The plan of a spec. The edge has validated the spec; a malformed one in the log is refused by every replica alike.
+ * Returns the plan of a spec. The API validates specs, and a malformed one in the log is refused by every replica
+ * alike.
  */
 export function planOrRefuse(spec: JobSpec): JobPlan | Refusal {
   try {
     const plan = planOf(spec);
     if (isValidPlan(plan)) return sharePlan(plan);
   } catch (error) {
+    // Any other error means that the spec has the wrong shape, which is refused below.
     if (error instanceof Rejection) return refuse('invalidRequest', error.message);
   }
   return refuse('invalidRequest', 'the spec is malformed');
 }
 
-/** Whether the sums, keys and times that are computed from a plan are integers within their range. */
+/** Returns whether the sums, keys and times that are computed from a plan are integers within their range. */
 function isValidPlan(plan: JobPlan): boolean {
   const { priority, retry, timeoutMs, idleTimeoutMs, queueTimeoutMs, notBefore } = plan;
   return (
@@ -136,11 +141,14 @@ function whyNoMachine(state: ClusterState, plan: JobPlan, now: Timestamp): Infea
   return whyInfeasible(state.runners.values(), plan, state.pools.values(), (feature) => clusterHas(state, feature));
 }
 
-/** Up to this many runners are simply compared, and this many that were found among more are remembered. */
+/**
+ * The number of runners up to which all are simply compared. It is also the number of matches that are remembered in a
+ * larger cluster.
+ */
 const FEW = 32;
 
 /**
- * Whether any runner could run such a job if it were idle, and meets the condition. What was found before only decides
+ * Returns whether any runner meets the condition and could run such a job if it were idle. Earlier matches only decide
  * where the search begins, so all replicas get the same answer.
  */
 export function someRunnerCouldHold(
@@ -163,11 +171,14 @@ const UNITS = {
   memoryBytes: { field: 'resources.memory', what: 'bytes of memory', perUnit: 1 },
 } as const;
 
-/** Why a limit of its queue or project keeps a job from starting, even if nothing else runs; null: none does. */
+/**
+ * Returns the limit of its queue or project that keeps a job from starting even if nothing else runs, or null if there
+ * is none.
+ */
 export function demandOverLimit(state: ClusterState, { queue, project, demand }: JobPlan): Infeasible | null {
   if (!clusterHas(state, 'demandWithinLimits')) return null;
   function over(limits: QueueLimits, whose: string): Infeasible | null {
-    // A limit of no running jobs is a pause.
+    // A limit of 0 running jobs is only a pause, so that limit is ignored.
     const found = limitInTheWay(NO_USE, { ...limits, running: null }, demand, 'requested');
     if (found === null || found.limit === 'running') return null;
     const { field, what, perUnit } = UNITS[found.limit];

@@ -6,8 +6,8 @@ import type { JobSpec } from '../../jobs/spec.ts';
 import type { Caller } from '../access/permissions.ts';
 
 /**
- * Who may submit jobs with privileged services, which are root on their machines. What such a job runs also depends on
- * the variables, caches and images of its project, so it trusts everyone who can write there.
+ * This file decides who may submit jobs with privileged services, which are root on their machines. What such a job
+ * runs also depends on the variables, caches and images of its project, so the job trusts everyone who can write those.
  */
 
 export const PRIVILEGED_BY_JOB = forbid(

@@ -15,7 +15,7 @@ import type { Caller } from '../access/permissions.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 
-/** What keeps the code of unprotected refs from the caches and images of protected ones. */
+/** This file keeps the code of unprotected refs away from the caches and images of protected refs. */
 
 const PROTECTED_CACHE = refuse(
   'forbidden',
@@ -23,7 +23,10 @@ const PROTECTED_CACHE = refuse(
   'caches',
 );
 
-/** Outside CI, a job with access to its project acts for its submitter, and may use protected variables too. */
+/**
+ * Returns whether a job is denied what belongs to protected refs. Outside CI, a job with access to its project is not:
+ * it acts for its submitter, and may use protected variables too.
+ */
 export function isUnprotectedJob(state: Pick<ClusterState, 'cluster'>, { spec, inCi }: Job): boolean {
   return clusterHas(state, 'protectedRefs') && !isOfProtectedRef(spec) && (inCi === true || spec.access !== 'project');
 }
@@ -33,8 +36,9 @@ export function isUnprotectedCaller(state: ClusterState, caller: Caller): boolea
 }
 
 /**
- * The spec of a job that is protected only if those who submit it are.
- * @param author of its pipeline, if it belongs to one whose rights are limited
+ * Returns the spec so that the job is protected only if its submitters are. Refuses protected caches that an
+ * unprotected job requests for a child.
+ * @param author the author of the job's pipeline, if it belongs to a pipeline whose rights are limited
  */
 export function limitProtection(
   state: ClusterState,
@@ -47,7 +51,8 @@ export function limitProtection(
   const caches = Array.isArray(spec.caches) ? spec.caches : [];
   const open = caches.filter((cache) => !isProtectedKey(cache?.key));
   const usesProtected = open.length < caches.length;
-  // A job can claim any ref for a pipeline that it starts. Its jobs still run, as they do when a cache is missing.
+  // A job can claim any ref for a pipeline that it starts. The pipeline's jobs lose the protected caches but still run,
+  // as they do when a cache is missing.
   if (author?.job?.inCi && !author.job.ofProtectedRef)
     return withoutLabel(usesProtected ? { ...spec, caches: open } : spec);
   if (isUnprotectedCaller(state, caller)) return usesProtected ? PROTECTED_CACHE : withoutLabel(spec);
@@ -63,7 +68,10 @@ function withoutLabel(spec: JobSpec): JobSpec {
   return isOfProtectedRef(spec) ? { ...spec, labels } : spec;
 }
 
-/** @param changed the names that an unprotected job wants to set or delete */
+/**
+ * Refuses a change of protected caches or images.
+ * @param changed the names that an unprotected job wants to set or delete
+ */
 export function refuseProtectedNames({ names }: ClusterState, changed: readonly NameReference[]): Refusal | null {
   if (changed.some(isProtectedCache)) return PROTECTED_CACHE;
   const image = changed.find((name) => isProtectedImage(names.get(nameKey(name))));

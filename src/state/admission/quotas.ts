@@ -25,7 +25,7 @@ const COUNTED = {
   exchangedTokens: 'exchanged identity tokens',
 } as const satisfies Partial<Record<StateLimit, string>>;
 
-/** Refuses what the projects want of a limit that all share, unless each of them stays within its share. */
+/** Refuses amounts that would exceed a limit which all projects share, unless each project stays within its share. */
 export function refuseOverShare(
   state: Pick<ClusterState, 'cluster' | 'holdings'>,
   name: keyof typeof COUNTED,
@@ -43,23 +43,26 @@ export function refuseOverShare(
   return refuseOver(code, { name, value }, `${full}; its reserve is for projects that hold fewer`);
 }
 
-/** The field by which a record that names no project otherwise is counted. Lower levels do not store it. */
+/**
+ * Returns the field that charges a record to a project, for records that name no project otherwise. Lower cluster
+ * levels do not store the field.
+ */
 export function chargedTo(state: Pick<ClusterState, 'cluster'>, project: string): { readonly project?: string } {
   return clusterHas(state, 'sharedLimits') ? { project } : {};
 }
 
 type StorageState = Pick<ClusterState, 'projects' | 'storedBytes' | 'names'>;
 
-/** What a project and everything below it have stored, caches and images among the files. */
+/** Returns the bytes that a project and all projects below it have stored. Caches and images count as files. */
 export function storageOf({ storedBytes, names }: Omit<StorageState, 'projects'>, project: string): StoredBytes {
   const { files, logs } = storedBytes.get(project) ?? NOTHING_STORED;
   return { files: files + names.bytes.of(project), logs };
 }
 
 /**
- * Refuses what would store more while the project, or one that contains it, has reached its limit. Jobs that were
- * accepted before still store their files and logs.
- * @param growth bytes of files; null: a job, whose files and logs are not known yet
+ * Refuses to store more while the project, or one that contains it, has reached its limit. Jobs that were accepted
+ * before still store their files and logs.
+ * @param growth the additional bytes of files, or null for a job, whose files and logs are not known yet
  */
 export function refuseFullStorage(state: StorageState, project: string, growth: number | null): Refusal | null {
   if (growth !== null && growth <= 0) return null;

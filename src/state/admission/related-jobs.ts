@@ -15,13 +15,13 @@ import type { ClusterState } from '../tables/state.ts';
 export const isKnownOutcome = shape({ job: isNewJobId, state: oneOf(...FINAL_STATES) });
 export type KnownOutcome = Checked<typeof isKnownOutcome>;
 
-/** What follows for a new job from the jobs that its spec names. */
+/** What follows for a new job from the other jobs that its spec names. */
 export interface RelatedJobs {
-  /** The number of its ancestors. */
+  /** The number of the job's ancestors. */
   readonly depth: number;
-  /** The jobs that it depends on. */
+  /** The jobs that the new job depends on. */
   readonly missing: readonly JobId[];
-  /** How those of `missing` ended that are final. */
+  /** The outcomes of those jobs in `missing` that are already final. */
   readonly outcomes: ReadonlyMap<JobId, FinalState>;
 }
 
@@ -44,13 +44,10 @@ export function findRelatedJobs(
   const outcomes = new Map<JobId, FinalState>();
   for (const { job } of plan.dependsOn) {
     const live = state.jobs.get(job);
-    const outcome =
-      live === undefined ? findOutcome(state, job, known, submittingJob === null && !isLimited(by)) : null;
-    const isKnown =
-      live === undefined
-        ? outcome !== null
-        : maySee(live.plan.project) &&
-          (submittingJob === null || job === submittingJob || live.plan.parent === submittingJob);
+    const seesAll = submittingJob === null && !isLimited(by);
+    const outcome = live === undefined ? findOutcome(state, job, known, seesAll) : null;
+    const isInFamily = submittingJob === null || job === submittingJob || live?.plan.parent === submittingJob;
+    const isKnown = live === undefined ? outcome !== null : maySee(live.plan.project) && isInFamily;
     if (!isKnown) {
       const next = 'submit it first, or leave it out; a final job is known until it is purged';
       return refuse('unknownDependency', `dependsOn: no job has the id ${job}: ${next}`, 'dependsOn');
@@ -61,8 +58,8 @@ export function findRelatedJobs(
 }
 
 /**
- * How a job that is not in memory ended. For a submitter that does not see all jobs, only what the proposer read is used,
- * which knows the others.
+ * Returns the outcome of a job that is not in memory, or null if it is unknown. For a submitter that does not see all
+ * jobs, only the outcomes that the proposer read are used, because the proposer knows which jobs the submitter may see.
  */
 function findOutcome(
   state: ClusterState,
@@ -72,7 +69,7 @@ function findOutcome(
 ): FinalState | null {
   const followUp = seesAll ? state.followUps.get(followUpKey('dependents', job)) : undefined;
   if (followUp?.kind === 'dependents') return followUp.outcome;
-  return known?.find((one) => one.job === job)?.state ?? null;
+  return known?.find((outcome) => outcome.job === job)?.state ?? null;
 }
 
 function depthBelow(state: ClusterState, parent: JobId | null, by: Caller): number | Refusal {
@@ -93,7 +90,10 @@ function depthBelow(state: ClusterState, parent: JobId | null, by: Caller): numb
   return depth;
 }
 
-/** A waiting job that has ended is ignored: what it started may continue without it. */
+/**
+ * Returns the depth of a job below the job in its `awaitedBy`. A waiting job that has ended is ignored, because what it
+ * started may continue without it.
+ */
 function depthBelowWaiter(state: ClusterState, plan: JobPlan, by: Caller): number | Refusal {
   const waiter = plan.awaitedBy === undefined ? undefined : state.jobs.get(plan.awaitedBy);
   if (waiter === undefined) return 0;

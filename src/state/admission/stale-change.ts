@@ -2,9 +2,10 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 
 /**
  * Refuses a change that is based on other settings than the current ones.
- * @param subject such as `the pool ci`
- * @param index of its settings; undefined if it has none
- * @param ifIndex the index that the caller has read, or 0 for none; undefined if the change is unconditional
+ * @param subject the owner of the settings, such as `the pool ci`
+ * @param index the log index of the current settings, or undefined if there are none
+ * @param ifIndex the index that the caller has read, 0 if it found no settings, or undefined for an unconditional
+ *   change
  */
 export function refuseStaleChange(
   subject: string,

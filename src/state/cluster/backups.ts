@@ -8,19 +8,28 @@ import {
 import type { ChangeSet } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
 
+/**
+ * Returns the last successful and the last failed backup of this cluster, but none of a cluster that it was made from.
+ */
 export function lastBackupsOf({ lastBackups, cluster }: Pick<ClusterState, 'lastBackups' | 'cluster'>): LastBackups {
   const clusterId = cluster?.clusterId ?? '';
   const known = lastBackups.get(ONLY);
   return known?.clusterId === clusterId ? known : { clusterId, success: null, failure: null };
 }
 
-/** Null also for the schedule of a cluster from which this one was restored or recovered. */
+/**
+ * Returns the backup schedule, or null if there is none. The schedule of a cluster from which this one was restored or
+ * recovered does not count.
+ */
 export function activeBackupSchedule(state: Pick<ClusterState, 'backupSchedules' | 'cluster'>): BackupSchedule | null {
   const schedule = state.backupSchedules.get(ONLY);
   return schedule !== undefined && schedule.clusterId === state.cluster?.clusterId ? schedule : null;
 }
 
-/** If so, a backup without content must not hide that the complete ones fail or have stopped. */
+/**
+ * Returns whether complete backups are scheduled or were attempted recently. In that case a backup without content must
+ * not hide that the complete ones fail or have stopped.
+ */
 export function expectsCompleteBackups({ state, now }: ChangeSet): boolean {
   const { success, failure } = lastBackupsOf(state);
   const isRecent = [success, failure].some((last) => last?.scope === 'full' && now.at - last.at < COMPLETE_BACKUP_MS);

@@ -8,20 +8,26 @@ export function bucketOf({ buckets }: Pick<ClusterState, 'buckets'>): BucketReco
   return buckets.get(ONLY) ?? null;
 }
 
-/** Null also for a bucket that a recovered cluster has not taken over yet, and may only read. */
+/**
+ * Returns the bucket, or null if there is none or the cluster may only read it. A recovered cluster may only read its
+ * bucket until it has taken it over.
+ */
 export function writableBucket(state: Pick<ClusterState, 'buckets' | 'cluster'>): BucketRecord | null {
   const bucket = bucketOf(state);
   return bucket !== null && bucket.clusterId === state.cluster?.clusterId ? bucket : null;
 }
 
-/** The disks may have given up content that only the bucket has, so no other one can replace it. */
+/** Refuses to replace the cluster's bucket, because the disks may have evicted content that only this bucket has. */
 export function refuseOtherBucket(state: Pick<ClusterState, 'buckets'>, address: string): Refusal | null {
   const bucket = bucketOf(state);
   if (bucket === null || locationOf(bucket.address) === locationOf(address)) return null;
   return refuse('conflict', `the cluster keeps its content in ${locationOf(bucket.address)}, which cannot be replaced`);
 }
 
-/** @param from the first position that is wanted */
+/**
+ * Returns the bucket's checkpoint and the segments of the journal after it.
+ * @param from the first position that is wanted
+ */
 export function journalOf(
   { bucketSegments }: Pick<ClusterState, 'bucketSegments'>,
   { round, checkpoint, position: last }: BucketRecord,

@@ -19,7 +19,10 @@ export function putKeys({ state }: ChangeSet, keys: KeysRecord): void {
   if (state.cluster !== null) state.cluster = { ...state.cluster, keys };
 }
 
-/** A rotation that is under way is abandoned: a member that has been removed since may know its key. */
+/**
+ * Begins a rotation of the cluster key. A rotation that is under way is abandoned, because a member that has been
+ * removed since may know its key.
+ */
 export function beginRotation(changes: ChangeSet): void {
   const keys = keysOf(changes.state);
   putKeys(changes, { ...keys, rotations: keys.rotations + 1, phase: 'distributing' });
@@ -30,14 +33,17 @@ export function restartRotation(changes: ChangeSet): void {
   if (keysOf(changes.state).phase !== 'done') beginRotation(changes);
 }
 
-/** For new join tokens: they could contain the old key, and a node that joined now would miss the new one. */
+/**
+ * Refuses a new join token during a rotation. The token could contain the old key, and a node that joined now would
+ * miss the new one.
+ */
 export function refuseWhileRotating(state: ClusterState): Refusal | null {
   if (keysOf(state).phase === 'done') return null;
   const next = 'try again when that has ended; quorate cluster status shows what it waits for';
   return refuse('changeInProgress', `the cluster key is being rotated: ${next}`);
 }
 
-/** Whether something that was issued with this key can still be presented. */
+/** Returns whether something that was issued with this key can still be presented. */
 export function isKeyNeeded(state: ClusterState, key: RetiredKey, now: Timestamp): boolean {
   const { jobs, machines } = state;
   return (
@@ -47,6 +53,7 @@ export function isKeyNeeded(state: ClusterState, key: RetiredKey, now: Timestamp
   );
 }
 
+/** An encrypted field of a record. */
 export interface SealedText {
   /** A key of `SealedRules`. */
   readonly table: string;
@@ -67,7 +74,7 @@ const CORE_RULES: SealedRules<Tables> = {
   signingKeys: () => null,
 };
 
-/** The tables whose records have an encrypted field, by the keys of their rules. */
+/** Returns the tables whose records have an encrypted field, by the keys of their rules. */
 export function sealedTables(state: ClusterState): ReadonlyMap<string, SealedTable> {
   const tables = new Map<string, SealedTable>();
   const add = (owner: object, rules: NonNullable<LayerHooks['sealed']>): void => {
@@ -79,7 +86,7 @@ export function sealedTables(state: ClusterState): ReadonlyMap<string, SealedTab
   return tables;
 }
 
-/** Everything in the state that is encrypted with a cluster key. */
+/** Yields everything in the state that is encrypted with a cluster key. */
 export function* sealedTexts(state: ClusterState): Generator<SealedText, void> {
   for (const [table, { records, nameOf }] of sealedTables(state)) {
     for (const [key, record] of records)
@@ -87,7 +94,7 @@ export function* sealedTexts(state: ClusterState): Generator<SealedText, void> {
   }
 }
 
-/** Identifies an encrypted text: it ends with its authentication tag. */
+/** Returns the end of an encrypted text, which is its authentication tag and therefore identifies it. */
 export function tagOf(sealed: string): string {
   return sealed.slice(-22);
 }

@@ -10,9 +10,9 @@ import { clusterHas } from '../tables/cluster-level.ts';
 import type { RunnerRecord, WorkerCredentialRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 
-/** Keeps the record of a machine and the records of its worker in agreement. */
+/** This file keeps the record of a machine and the records of its worker in agreement. */
 
-/** In the same order at every replica. */
+/** Returns the machines of a pool by name, so that every replica has the same order. */
 export function machinesOf({ machines }: Pick<ClusterState, 'machines'>, pool: string): Machine[] {
   return [...machines.values()].filter((machine) => machine.pool === pool).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -23,7 +23,10 @@ export function putMachine(changes: ChangeSet, machine: Machine): void {
   changes.events.push({ kind: 'machine', name, pool, machine });
 }
 
-/** The pool and the projects of a worker. On a managed machine, both its token and its pool must allow a project. */
+/**
+ * Returns the pool and the projects of a worker. On a managed machine, both the worker's token and the pool must allow
+ * a project.
+ */
 export function termsOf(
   { tokens, machines, pools }: Pick<ClusterState, 'tokens' | 'machines' | 'pools'>,
   { token, machine }: WorkerCredentialRecord,
@@ -59,7 +62,10 @@ export function updateMachineRunner(changes: ChangeSet, { name, worker: id, stat
   });
 }
 
-/** Must be called when a worker has registered, and when one with a runner was bound to its machine. */
+/**
+ * Updates a machine from its runner. Call this when a worker has registered, and when a worker that already has a
+ * runner is bound to its machine.
+ */
 export function noteJoined(changes: ChangeSet, name: string): void {
   const { state, now } = changes;
   const known = state.machines.get(name);
@@ -81,10 +87,14 @@ export function noteJoined(changes: ChangeSet, name: string): void {
   updateMachineRunner(changes, machine);
   if (!isNew) return;
   const tookMs = Math.max(0, now.at - known.requestedAt);
+  // The start time of a pool is a moving average, in which the newest machine counts for a quarter.
   changes.put(state.pools, pool.name, { ...pool, startMs: Math.round((3 * (pool.startMs ?? tookMs) + tookMs) / 4) });
 }
 
-/** The labels of a worker, with its pool's names for the same platform, because jobs for that pool use those. */
+/**
+ * Returns the labels of a worker with the platform spelled as its pool spells it, because the jobs for that pool use
+ * the pool's spelling.
+ */
 export function spellAsPool(state: ClusterState, worker: NodeId, labels: RunnerRecord['labels']): typeof labels {
   const machine = state.machines.get(state.workerCredentials.get(worker)?.machine ?? '');
   const declared = state.pools.get(machine?.pool ?? '')?.settings.machine.labels ?? {};
@@ -94,7 +104,10 @@ export function spellAsPool(state: ClusterState, worker: NodeId, labels: RunnerR
   return { ...labels, ...Object.fromEntries(same) };
 }
 
-/** Free disk space varies, so it is not compared. */
+/**
+ * Describes a label or resource that the pool declares and the runner lacks, if there is one. Free disk space varies,
+ * so it is not compared.
+ */
 function describeLack({ total, labels }: MachineSettings, runner: RunnerRecord): string | undefined {
   const [label] = Object.keys(labels)
     .filter((name) => runner.labels[name] !== labels[name])
@@ -111,7 +124,10 @@ export function noteLost(changes: ChangeSet, name: string): void {
   if (machine !== undefined) putMachine(changes, { ...machine, lostAt: changes.now.at });
 }
 
-/** Must be called when the credential of its worker has ended. No other worker can take its place. */
+/**
+ * Marks a machine as stopping, because no other worker can replace its worker. Call this when the worker's credential
+ * has ended.
+ */
 export function noteLeft(changes: ChangeSet, name: string): void {
   const machine = changes.state.machines.get(name);
   if (machine === undefined || machine.state === 'stopping') return;
@@ -124,7 +140,7 @@ function whyLeft({ joinedAt, lostAt }: Machine): string {
   return lostAt === undefined ? 'its worker has left' : 'its worker was lost';
 }
 
-/** Whether a worker with a shared token runs on this machine. */
+/** Returns whether a worker with a shared token runs on this machine. */
 export function hostsWorker(
   { id, addresses }: Pick<Machine, 'id' | 'addresses'>,
   worker: Pick<WorkerCredentialRecord, 'name' | 'addresses'>,
@@ -137,7 +153,7 @@ export function awaitsWorker({ state, worker }: Machine): boolean {
   return worker === undefined && (state === 'requested' || state === 'starting');
 }
 
-/** Makes a worker that has a credential the one of a machine that awaits its worker. */
+/** Binds a worker that has a credential to a machine that awaits its worker. */
 export function bindWorker(changes: ChangeSet, machine: Machine, worker: NodeId): void {
   const { workerCredentials } = changes.state;
   const credential = workerCredentials.get(worker);
@@ -148,6 +164,7 @@ export function bindWorker(changes: ChangeSet, machine: Machine, worker: NodeId)
   noteJoined(changes, machine.name);
 }
 
+/** Returns the machine as it is once its engine has accepted the request for it. */
 export function asAccepted(machine: Machine, at: number): Machine {
   return { acceptedAt: at, ...machine, ...(machine.state === 'requested' && { state: 'starting', changedAt: at }) };
 }

@@ -9,21 +9,21 @@ type Members = Pick<ClusterState, 'nodes'>;
 
 const EVERY_INTERFACE = /^https?:\/\/(?:0\.0\.0\.0|\[::\])(?::|$)/;
 const LOOPBACK = /^https?:\/\/(?:localhost|127\.[\d.]+|\[::1\])(?::|$)/;
-/** What a pool declares unless it has these labels, or its machines are processes of members. */
+/** The platform that a pool declares, unless it has these labels or its machines are processes of members. */
 const USUAL_PLATFORM = { os: 'linux', arch: 'amd64' };
 
 export function hasEngine({ engines = {} }: NodeRecord, { kind, engine }: DriverSettings): boolean {
   return Object.hasOwn(engines, engine) && engines[engine] === kind;
 }
 
-/** The members that could manage a pool with this driver, by id. */
+/** Returns the members that could manage a pool with this driver, sorted by id. */
 export function membersWithEngine(state: Members, driver: DriverSettings): NodeRecord[] {
   return membersOf(state).filter((node) => hasEngine(node, driver));
 }
 
 /**
- * How the workers of a pool reach the API: as its settings say, or else at those addresses of members that can work.
- * Workers of the driver `local` can also use their own member, so for them the list may be empty.
+ * Returns the URLs at which the workers of a pool reach the API: those in its settings, or else the usable addresses of
+ * members. Workers of the driver `local` can also use their own member, so for them the list may be empty.
  */
 export function workerUrlsOf(state: Members, { urls, driver }: PoolSettings): readonly string[] {
   if (urls !== undefined) return urls;
@@ -32,7 +32,7 @@ export function workerUrlsOf(state: Members, { urls, driver }: PoolSettings): re
   return remote.length === 0 && (driver.kind === 'local' || driver.kind === 'command') ? all : remote;
 }
 
-/** The URLs that the settings of pools give to workers, or gave to machines that still exist. */
+/** Returns the URLs that the settings of pools give to workers, or gave to machines that still exist. */
 export function urlsInUse({ pools, machines }: Pick<ClusterState, 'pools' | 'machines'>): ReadonlySet<string> {
   const sources = [...pools.values().map(({ settings }) => settings), ...machines.values()];
   return new Set(sources.flatMap(({ urls = [] }) => urls));
@@ -81,7 +81,10 @@ export function refuseUnusable(state: ClusterState, settings: PoolSettings): Ref
   return null;
 }
 
-/** Without a port, the schemes mean different servers. A member with HTTPS also accepts HTTP from its own machine. */
+/**
+ * Returns whether a URL names a member's address with a scheme that the member does not serve. Without a port, the
+ * schemes mean different servers. A member with HTTPS also accepts HTTP from its own machine.
+ */
 function hasOtherScheme(url: string, served: string | null): boolean {
   if (!/:\d+$/.test(url)) return false;
   if (url.startsWith('https:')) return served === url.replace('https:', 'http:');

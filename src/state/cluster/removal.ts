@@ -11,8 +11,8 @@ import { machinesOf, noteLeft } from './machines.ts';
 /** Removes members, runners, workers, machines and tokens, each with the records that depend on it. */
 
 /**
- * Removes a member permanently, and its runner with it. A hosted runner or a worker is no member and may come back: its
- * token decides whether it may.
+ * Removes a member permanently, and its runner with it. A hosted runner or a worker is not a member, and may come back
+ * if its token allows that.
  */
 export function removeMember(changes: ChangeSet, node: NodeId, requeue: Requeue): void {
   const { runners, workerCredentials, pools } = changes.state;
@@ -57,14 +57,14 @@ export function countWorkers(changes: ChangeSet, token: TokenRecord, more: { use
   changes.put(changes.state.tokens, token.id, { ...token, workers: { ...workers, ...counts } });
 }
 
-/** The workers that have registered with these tokens, in the same order at every replica. */
+/** Returns the workers that have registered with these tokens, in the same order at every replica. */
 function workersWithTokens({ workerCredentials }: ClusterState, tokens: ReadonlySet<TokenId>): readonly NodeId[] {
   return [...workerCredentials]
     .flatMap(([id, { token }]) => (token !== undefined && tokens.has(token) ? [id] : []))
     .toSorted();
 }
 
-/** Removes the record of a machine, and its worker. Its time stays with its pool. */
+/** Removes the record of a machine, and its worker. The machine's running time is added to the total of its pool. */
 export function removeMachine(changes: ChangeSet, machine: Machine): void {
   const { pools, machines } = changes.state;
   const { name } = machine;
@@ -100,7 +100,7 @@ export function abandonMachines(changes: ChangeSet, pool: string): void {
 
 /**
  * Removes tokens of clients and join tokens, and the workers that have registered with them.
- * @param creator what those that stay count as created with from now on, if a removed one created them
+ * @param creator the token that counts from now on as the creator of the remaining tokens that a removed one created
  */
 export function removeTokens(changes: ChangeSet, ids: ReadonlySet<TokenId>, creator?: TokenId): void {
   const { tokens, joinTokens } = changes.state;

@@ -40,7 +40,7 @@ import { type CommandOf, defineLogCommand } from './definition.ts';
  * freeing resources and notifying dependent jobs.
  */
 
-/** Characters that are kept of what a runner reports as signal and reason. */
+/** The number of characters that are kept of the signal and the reason that a runner reports. */
 const MAX_REASON_LENGTH = 1024;
 
 /** Gives a queued job to a runner. Its proposer saw an older state, so the placement is checked again. */
@@ -50,9 +50,12 @@ export const assign = defineLogCommand({
     job: isAnyJobId,
     attempt: isPositive,
     placement: isPlacement,
-    /** The job whose attempt on this runner leaves its resources to this one. Until then this attempt has none. */
+    /** The job whose attempt on this runner leaves its resources to the new attempt, which has none until then. */
     takesOverFrom: optional(isAnyJobId),
-    /** It may use what the jobs above this depth lend, and has no predecessor. */
+    /**
+     * The depth at which the attempt borrows: it may use what the jobs above this depth lend. Such an attempt has no
+     * predecessor.
+     */
     borrowsAt: optional(isPositive),
   },
   featuresOfFields: ({ borrowsAt }) => [borrowsAt !== undefined && 'lending'],
@@ -77,19 +80,22 @@ export const assign = defineLogCommand({
 });
 export type AssignCommand = CommandOf<typeof assign>;
 
-/** From the runner: the process of an attempt runs. */
+/** Reports, for a runner, that the process of an attempt runs. */
 export const started = defineLogCommand({
   kind: 'started',
   fields: {
     job: isAnyJobId,
     attempt: isPositive,
     incarnation: isIncarnation,
-    /** For a worker, which chooses its incarnation and may use that of another runner. */
+    /**
+     * The reporting runner if it is a worker. A worker chooses its own incarnation, and could use that of another
+     * runner.
+     */
     runner: optional(isNodeId),
     at: isTime,
-    /** For a hosted runner: the member that keeps the log. */
+    /** The member that keeps the log, if the runner is a hosted one. */
     via: optional(isNodeId),
-    /** For a hosted runner: outputs that are stored already. */
+    /** The outputs that are already stored, if the runner is a hosted one. */
     outputs: optional(isOutputs),
   },
   featuresOfFields: ({ runner, via, outputs }) => [
@@ -105,14 +111,17 @@ export const started = defineLogCommand({
 });
 export type StartedCommand = CommandOf<typeof started>;
 
-/** From the runner: an attempt is over, and how. The job becomes final, or gets another attempt. */
+/** Reports, for a runner, how an attempt has ended. The job becomes final, or gets another attempt. */
 export const ended = defineLogCommand({
   kind: 'ended',
   fields: {
     job: isAnyJobId,
     attempt: isPositive,
     incarnation: isIncarnation,
-    /** For a worker, which chooses its incarnation and may use that of another runner. */
+    /**
+     * The reporting runner if it is a worker. A worker chooses its own incarnation, and could use that of another
+     * runner.
+     */
     runner: optional(isNodeId),
     startedAt: orNull(isTime),
     endedAt: isTime,
@@ -138,7 +147,10 @@ export function findJob({ state }: ChangeSet, id: JobId): UnfinishedJob | Refusa
   return state.jobs.get(id) ?? refuse('alreadyFinal', 'the job has already ended, or does not exist');
 }
 
-/** What a new attempt keeps of the record of its runner, which is removed with the machine. */
+/**
+ * Returns the names that a new attempt copies from the record of its runner, because that record is removed with the
+ * machine.
+ */
 export function runnerNamesAt(state: ClusterState, { runner }: Placement): RunnerNames {
   const record = state.runners.get(runner);
   if (record === undefined || !clusterHas(state, 'runnerNamesInAttempts')) return {};
@@ -147,7 +159,10 @@ export function runnerNamesAt(state: ClusterState, { runner }: Placement): Runne
   return { ...(name && { runnerName: name }), ...(pool && { pool }) };
 }
 
-/** @param next what the step returned for `before` */
+/**
+ * Stores the result of a step in a job's lifecycle, or returns the step's refusal.
+ * @param next what the step returned for `before`
+ */
 export function putStep(changes: ChangeSet, before: Job, next: Job | Refusal): CommandResult {
   if (!isJob(next)) return next;
   changes.putJob(before, next);
@@ -158,7 +173,10 @@ export function isJob<J extends Job>(job: J | Refusal): job is J {
   return !isRefusal(job);
 }
 
-/** Only the fields that the members know at this level, because the record of the job keeps them for long. */
+/**
+ * Returns the end of an attempt with only the fields that all members know at this level, because the record of the job
+ * keeps them for a long time.
+ */
 export function toStoredEnd(end: AttemptEnd, level: number): AttemptEnd {
   const { outcome, exitCode, signal, reason, usage, outputs, silent, logBytes = 0, cut, causedBy } = end;
   const isCounted = levelHas(level, 'storedBytes') && (logBytes > 0 || outputs !== undefined);
@@ -194,7 +212,7 @@ function toStoredUsage(usage: Usage, level: number): Usage {
 
 // Special cases.
 
-/** A nested job starts with the processors of the jobs that wait for it. */
+/** Assigns a nested job that starts with the processors of the jobs that wait for it. */
 function assignOnLoan(changes: ChangeSet, job: QueuedJob, assigned: LiveJob, borrowsAt: number): CommandResult {
   const { state } = changes;
   const { current } = assigned;
@@ -208,13 +226,19 @@ function assignOnLoan(changes: ChangeSet, job: QueuedJob, assigned: LiveJob, bor
   return putStep(changes, job, { ...assigned, current: { ...current, borrowsAt } });
 }
 
-/** Two members may choose the same job for two requests of a hosted runner, which would run it for each of them. */
+/**
+ * Answers an assignment that was already applied. It is refused for a hosted runner: two members may choose the same
+ * job for two of its requests, and it would run the job for each of them.
+ */
 function answerRepeatedAssignment(state: ClusterState, { runner }: Placement): CommandResult {
   const wouldRunTwice = clusterHas(state, 'singleDelivery') && state.runners.get(runner)?.hosted !== undefined;
   return wouldRunTwice ? refuse('wrongState', 'the job is assigned already') : DONE;
 }
 
-/** Pauses a runner whose machine could not run the attempt. That is in the same entry, so no job is placed in between. */
+/**
+ * Pauses a runner whose machine could not run the attempt. This happens in the entry that ends the attempt, so that no
+ * job is placed in between.
+ */
 function pauseIfMachineFailed(changes: ChangeSet, job: Job, { attempt, end }: EndedCommand): void {
   const hasFailed = end.causedBy === 'machine' && isLive(job) && job.current.attempt === attempt;
   if (!hasFailed) return;
@@ -224,12 +248,14 @@ function pauseIfMachineFailed(changes: ChangeSet, job: Job, { attempt, end }: En
   changes.putRunner({ ...known, paused: { since: changes.now.at, reason: end.reason ?? '' } });
 }
 
-/** From the runner that the job is assigned to, which has not started it and will not. */
+/**
+ * Returns an assigned job to the queue. Its runner proposes this if it has not started the job and will not start it.
+ */
 export const handBack = defineLogCommand({
   kind: 'handBack',
   fields: {
     job: isAnyJobId,
-    /** Of the job as the runner saw it. */
+    /** The `index` of the job's record as the runner saw it. */
     index: isCount,
   },
   scope: null,

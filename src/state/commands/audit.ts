@@ -3,10 +3,11 @@ import { type ChecksOf, isPositive, isTokenId, listOf, orNull, shape, textOf } f
 import { DONE } from '../tables/change-set.ts';
 import { defineLogCommand } from './definition.ts';
 
+/** An action for the audit log that a node reports, because it changed no state or was refused. */
 export type Access = Omit<AuditAction, 'through'>;
 
 export const ACCESSES_MAX = 100;
-/** Longer than any name in the API. */
+/** The maximum length of a text in an access. No name in the API is longer. */
 const TEXT_MAX = 1024;
 
 const isText = textOf(TEXT_MAX);
@@ -23,8 +24,8 @@ const isAccess = shape({
 } satisfies ChecksOf<Access>);
 
 /**
- * From a node: what clients did that changes no state, such as commands in running jobs, and what it refused. It only
- * adds entries to the audit log.
+ * Adds entries to the audit log for requests that a node refused, and for those that change no state, such as commands
+ * in running jobs.
  */
 export const noteAccess = defineLogCommand({
   kind: 'noteAccess',

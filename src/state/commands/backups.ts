@@ -6,7 +6,10 @@ import { activeBackupSchedule, expectsCompleteBackups, recordFailure, recordSucc
 import { DONE } from '../tables/change-set.ts';
 import { defineLogCommand } from './definition.ts';
 
-/** How a backup has ended that a client made. With an id and an error, it is complete but earlier ones were not removed. */
+/**
+ * Records how a backup that a client made has ended. With both an id and an error, the backup is complete, but earlier
+ * ones were not removed.
+ */
 export const noteBackup = defineLogCommand({
   kind: 'noteBackup',
   fields: {
@@ -27,7 +30,7 @@ export const noteBackup = defineLogCommand({
   },
 });
 
-/** Five texts, with the escapes of JSON, in base64. */
+/** The maximum length of the encrypted settings, which are five texts with the escapes of JSON, in base64. */
 const SEALED_LENGTH = 50 * LIMITS.nameLength;
 
 /** Replaces the schedule. A running backup is stopped, and the first one with these settings is due at once. */
@@ -72,7 +75,7 @@ export const deleteBackupSchedule = defineLogCommand({
   },
 });
 
-/** From the leader, before it makes a backup. Only one can be started until it has ended. */
+/** Records that the leader begins a scheduled backup. No other one can be started until it has ended. */
 export const startBackup = defineLogCommand({
   kind: 'startBackup',
   fields: { revision: isPositive, dueAt: isTime, run: isId, node: isNodeId },
@@ -89,7 +92,10 @@ export const startBackup = defineLogCommand({
   },
 });
 
-/** From the leader, also for a backup that its predecessor had started. `id` and `error` are as in `noteBackup`. */
+/**
+ * Records the end of a scheduled backup. The leader also proposes this for a backup that its predecessor started. `id`
+ * and `error` are as in `noteBackup`.
+ */
 export const endBackup = defineLogCommand({
   kind: 'endBackup',
   fields: { run: isId, id: orNull(isId), error: orNull(textOf(BACKUP_ERROR_LENGTH)), dueAt: orNull(isTime) },

@@ -15,7 +15,7 @@ import { type Allocation, type ClusterState, isLive } from '../tables/state.ts';
 import { findJob, isJob, putStep } from './attempts.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
 
-/** What the leader does about jobs that cannot start because of other jobs. */
+/** This file has the commands with which the leader handles jobs that cannot start because of other jobs. */
 
 /**
  * Stops attempts at one runner to make room there for a queued job, whose next attempt is `attempt`. Either all of
@@ -74,7 +74,7 @@ function findVictims(state: ClusterState, { placement, victims }: PreemptCommand
   return [...found];
 }
 
-/** Refuses unless the victims are needed for the room, and are enough for it. */
+/** Refuses a preemption unless the job needs the victims' resources, and these are enough for it. */
 function checkNeed(
   { state, now }: ChangeSet,
   job: QueuedJob,
@@ -95,7 +95,9 @@ function checkNeed(
   return isEnough ? null : refuse('conflict', 'preempting these attempts would not free enough resources');
 }
 
-/** From the leader: queues a nested job whose group has reached `maxRunning` only because it counts lenders. */
+/**
+ * Queues a nested job whose group has reached `maxRunning` only because it counts lenders. The leader proposes this.
+ */
 export const lendPermit = defineLogCommand({
   kind: 'lendPermit',
   fields: { job: isAnyJobId },
@@ -111,12 +113,12 @@ export const lendPermit = defineLogCommand({
   },
 });
 
-/** From the leader: ends a nested job that cannot start while the jobs that wait for it exist. */
+/** Ends a nested job that cannot start while the jobs that wait for it exist. The leader proposes this. */
 export const endDeadlock = defineLogCommand({
   kind: 'endDeadlock',
   fields: {
     job: isAnyJobId,
-    /** Of the job as the leader saw it. */
+    /** The `index` of the job's record as the leader saw it. */
     index: isCount,
     reason: isString,
   },

@@ -8,10 +8,13 @@ import { bucketOf, refuseOtherBucket, writableBucket } from '../cluster/bucket.t
 import { DONE } from '../tables/change-set.ts';
 import { defineLogCommand } from './definition.ts';
 
-/** Four texts, with the escapes of JSON, in base64. */
+/** The maximum length of the encrypted credentials, which are four texts with the escapes of JSON, in base64. */
 const SEALED_LENGTH = 16 * LIMITS.nameLength;
 
-/** Rounds that a wrong clock has moved far ahead must still close. They advance slower than the time, which catches up. */
+/**
+ * The step by which a round advances if a wrong clock has moved it far ahead. Such rounds must still close. They
+ * advance more slowly than the time, which therefore catches up.
+ */
 const FUTURE_ROUND_STEP_MS = 60 * 60_000;
 
 const NOT_WRITABLE = refuse('wrongState', 'the cluster may not write to a bucket: run quorate storage set');
@@ -25,7 +28,7 @@ export const setBucket = defineLogCommand({
   fields: {
     address: isName,
     sealed: orNull(textOf(SEALED_LENGTH)),
-    /** Null keeps the value. */
+    /** The space of the bucket in bytes, or null to keep the current value. */
     spaceBytes: orNull(isPositive),
   },
   feature: 'bucket',
@@ -51,7 +54,10 @@ export const setBucket = defineLogCommand({
   },
 });
 
-/** From any member, after it has written the segment and the objects that the segment adds. */
+/**
+ * Appends a segment to the bucket's journal. Any member proposes this after it has written the segment and the objects
+ * that the segment adds.
+ */
 export const appendBucketSegment = defineLogCommand({
   kind: 'appendBucketSegment',
   fields: { segment: isCatalogObject, round: isTime },
@@ -74,7 +80,10 @@ export const appendBucketSegment = defineLogCommand({
   },
 });
 
-/** From the leader: replaces the segments up to `position`, the last of which has the id `segment`. */
+/**
+ * Replaces the segments up to `position` by a checkpoint. The last of them has the id `segment`. The leader proposes
+ * this.
+ */
 export const storeBucketCheckpoint = defineLogCommand({
   kind: 'storeBucketCheckpoint',
   fields: {
@@ -100,7 +109,7 @@ export const storeBucketCheckpoint = defineLogCommand({
   },
 });
 
-/** From the leader, before it collects. */
+/** Begins a new round. The leader proposes this before it collects garbage in the bucket. */
 export const beginBucketRound = defineLogCommand({
   kind: 'beginBucketRound',
   fields: {},
@@ -116,7 +125,10 @@ export const beginBucketRound = defineLogCommand({
   },
 });
 
-/** The time of the cluster can be set back, but rounds cannot: the objects of a closed one may have been deleted. */
+/**
+ * Returns the next round. The time of the cluster can be set back, but rounds cannot, because the objects of a closed
+ * round may have been deleted.
+ */
 function nextRound({ round }: BucketRecord, now: Timestamp): Timestamp {
   return round > now + LIMITS.bucketUploadMs ? round + FUTURE_ROUND_STEP_MS : Math.max(round, now);
 }
@@ -125,7 +137,7 @@ function isClosed(bucket: BucketRecord, round: Timestamp): boolean {
   return round < bucket.round - LIMITS.bucketUploadMs;
 }
 
-/** The check of a command ignores further fields, which must not reach the state. */
+/** Copies only the known fields. The check of a command ignores further fields, which must not reach the state. */
 function toStored({ id, sha256, bytes }: CatalogObject): CatalogObject {
   return { id, sha256, bytes };
 }

@@ -56,7 +56,7 @@ export const cancel = defineLogCommand({
   projectsOf: projectsOfJob,
   permitJob: ({ jobs }, caller, { job }) => (jobs.get(job)?.plan.parent === caller.job.id ? null : NOT_OWN),
   audit: ({ job }) => ({ action: 'cancelJob', kind: 'job', objects: [job] }),
-  /** The children of a job are cancelled with it, also when it is final already. */
+  /** Cancels the job and its children. The children are cancelled even if the job is already final. */
   apply(changes, { job: id, mode }, { id: by }) {
     const { relations } = changes.state;
     const job = findJob(changes, id);
@@ -72,12 +72,12 @@ export const cancel = defineLogCommand({
 
 const isDependencyOutcome = shape({
   job: isNewJobId,
-  /** Null: the job is no longer kept. */
+  /** The final state of the job, or null if the job is no longer kept. */
   state: orNull(oneOf(...FINAL_STATES)),
 });
 export type DependencyOutcome = Checked<typeof isDependencyOutcome>;
 
-/** Its plan is not checked, because a retry derives a new one. */
+/** Checks the record of a final job. The plan is not checked, because a retry derives a new one. */
 const isFinalJob = shape({
   id: isNewJobId,
   spec: isSpec,
@@ -107,9 +107,9 @@ export const retry = defineLogCommand({
     job: isAnyJobId,
     /** The job as its proposer read it with a linearizable read: final jobs are not in memory. */
     record: isFinalJob,
-    /** The record was read when at least this entry was applied. Expected from level 3 on. */
+    /** The log index that had at least been applied when the record was read. It is expected from level 3 on. */
     readAt: optional(isCount),
-    /** How those jobs ended that it depends on and that are final, read in the same way. Expected from level 2 on. */
+    /** The outcomes of the job's final dependencies, read in the same way. They are expected from level 2 on. */
     outcomes: optional(listOf(LIMITS.dependencies, isDependencyOutcome)),
   },
   featuresOfFields: ({ outcomes, record, readAt }) => [
@@ -166,7 +166,7 @@ export const retry = defineLogCommand({
     if (isRefusal(ofLayers)) return ofLayers;
 
     const sequence = cluster.submissions + 1;
-    // The new plan needs the precaution too, because a member that reads the job from its disk puts it there.
+    // The new plan needs the precaution too, because a member that loads the job from its disk adds it to the plan.
     const cautious = final.precaution === undefined ? final : withPrecaution(final, final.precaution);
     const result = putStep(changes, final, reviveJob(cautious, sequence, missing, now));
     if (!result.ok) return result;
@@ -189,8 +189,9 @@ function prepareLayers(state: ClusterState, plan: JobPlan, caller: Caller): read
 }
 
 /**
- * Returns the jobs that the retried job waits for. It is refused if another of its dependencies is not met: it would run
- * without what that job was to produce. A dependency that is no longer kept cannot be retried and does not prevent it.
+ * Returns the jobs that a retried job has to wait for. Refuses the retry if a final dependency is not met, because the
+ * job would run without what that dependency was to produce. A dependency that is no longer kept cannot be retried, and
+ * does not prevent the retry.
  */
 function findMissingDependencies(
   state: ClusterState,
@@ -214,7 +215,10 @@ function findMissingDependencies(
   return missing;
 }
 
-/** A job that has succeeded cannot be retried. */
+/**
+ * Returns the advice for an unmet dependency. There is none if the dependency succeeded, because such a job cannot be
+ * retried.
+ */
 function remedyFor(outcome: FinalState): string {
   return outcome === 'succeeded' ? '' : ': retry that job first';
 }

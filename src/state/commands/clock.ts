@@ -16,10 +16,13 @@ import { isLive } from '../tables/state.ts';
 import type { StateTable } from '../tables/tables.ts';
 import { defineLogCommand } from './definition.ts';
 
-/** Due things that one command processes, so that no entry takes long. The leader proposes the next one at once. */
+/**
+ * The number of due items that one command processes, so that no entry takes long. The leader proposes the next command
+ * at once.
+ */
 const DUE_PER_CLOCK = 1000;
 
-/** From the leader, when something is due: releases of jobs, queue timeouts, the expiry of records. */
+/** Processes what is due: releases of jobs, queue timeouts and the expiry of records. The leader proposes this. */
 export const clock = defineLogCommand({
   kind: 'clock',
   fields: {},
@@ -61,7 +64,8 @@ function expire(changes: ChangeSet, kind: StateTable, key: string): void {
 }
 
 /**
- * Extends the claim of a job while attempts that were stopped for it have not ended, as while their outputs are stored.
+ * Extends the claim of a job while attempts that were stopped for it have not ended, for example because their outputs
+ * are being stored. Otherwise gives the claim up.
  */
 function reviewClaim(changes: ChangeSet, id: JobId): void {
   const { state, now } = changes;
@@ -83,12 +87,15 @@ function handleDueJob(changes: ChangeSet, id: JobId): void {
   changes.putJob(job, job.precaution ? withPrecaution({ ...job, index: now.index }, null) : expireJob(job, now));
 }
 
-/** Smaller differences disappear because the leader lets the time pass more slowly. */
+/**
+ * The smallest difference for which the time of the log is set back. Smaller ones disappear because the leader lets the
+ * time pass more slowly.
+ */
 export const SET_BACK_FROM_MS = 10_000;
 
 /**
- * From the leader, when the time of the log is far ahead of the clocks of most voters. It is the only way in which that
- * time goes back. The leader then lets jobs wait again with `restartWaits`.
+ * Sets the time of the log back, which nothing else does. The leader proposes this when that time is far ahead of the
+ * clocks of most voters, and then restarts the waits of jobs with `restartWaits`.
  */
 export const setClock = defineLogCommand({
   kind: 'setClock',
@@ -99,14 +106,14 @@ export const setClock = defineLogCommand({
   apply(changes, { at }) {
     const { state, now } = changes;
     if (state.cluster === null) return refuse('wrongState', 'there is no cluster yet');
-    // Another leader may have set it back meanwhile.
+    // Another leader may have set the clock back meanwhile.
     if (state.cluster.clock - at < SET_BACK_FROM_MS) return DONE;
     const { lostPace: _, ...cluster } = state.cluster;
     state.cluster = { ...cluster, clock: at };
     // What follows in this entry must not use the time that was ahead.
     changes.now = { ...now, at };
     restartLeases(changes);
-    // Sorted, because the order in memory is not the same at every replica.
+    // The keys are sorted, because the order in memory is not the same at every replica.
     for (const key of [...state.schedules.keys()].toSorted()) {
       const schedule = state.schedules.get(key);
       if (schedule === undefined) continue;
@@ -119,7 +126,7 @@ export const setClock = defineLogCommand({
   },
 });
 
-/** Whether the timing of a schedule is right although the time is now `at` again, and not later. */
+/** Returns whether the timing of a schedule is still right after the time was set back to `at`. */
 function isPlannedFor({ timing }: Schedule, at: Timestamp): boolean {
   switch (timing.state) {
     case 'paused':
@@ -129,17 +136,20 @@ function isPlannedFor({ timing }: Schedule, at: Timestamp): boolean {
     case 'planned':
       return timing.at <= at;
     case 'over':
-      // Its last time may come only now.
+      // The schedule's last firing may be in the future again.
       return false;
     default:
       return unreachable(timing);
   }
 }
 
-/** Jobs in one command, so that no entry takes long. */
+/** The number of jobs in one `restartWaits`, so that no entry takes long. */
 export const WAITS_PER_COMMAND = 1000;
 
-/** From the leader, for jobs whose deadlines were computed while the time of the log was ahead. */
+/**
+ * Restarts the waits of jobs whose deadlines were computed while the time of the log was ahead. The leader proposes
+ * this.
+ */
 export const restartWaits = defineLogCommand({
   kind: 'restartWaits',
   fields: { jobs: listOf(WAITS_PER_COMMAND, isNewJobId) },

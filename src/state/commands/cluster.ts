@@ -29,7 +29,7 @@ export const createCluster = defineLogCommand({
   },
 });
 
-/** Null leaves a part as it is. */
+/** Changes the voter policy. A field that is null keeps its value. */
 export const setVoterPolicy = defineLogCommand({
   kind: 'setVoterPolicy',
   fields: {
@@ -62,7 +62,9 @@ export const setUpgradePolicy = defineLogCommand({
   },
 });
 
-/** From the leader, once every member has confirmed that it supports the level. */
+/**
+ * Raises the level of the cluster. The leader proposes this once every member has confirmed that it supports the level.
+ */
 export const raiseLevel = defineLogCommand({
   kind: 'raiseLevel',
   fields: { level: isPositive },
@@ -80,8 +82,8 @@ export const raiseLevel = defineLogCommand({
     if (old.length > 0)
       return refuse('needsUpgrade', `these members do not support the level: ${old.map(({ id }) => id).join(', ')}`);
     state.cluster = { ...state.cluster, level, ...memoryAfterRaise(state) };
-    // Groups that became idle at level 1 do not say since when. From now on they do. They are put in the order of their
-    // ids, because the order of the table may differ between replicas, and that of the events must not.
+    // Groups that became idle at level 1 have no `idleSince`, and get it now. They are put in the order of their ids,
+    // because the order of the table may differ between replicas, and that of the events must not.
     const idle = [...state.groups.values()].filter(
       (group) => group.state === 'open' && group.idleSince === undefined && unfinishedOf(group) === 0,
     );
@@ -95,23 +97,25 @@ export const raiseLevel = defineLogCommand({
 });
 
 /**
- * What a cluster remembers when its level is raised. Jobs of an existing cluster may use more memory than they request,
- * because that had no effect, so it continues to reserve. A new cluster has the latest level before its first node.
+ * Returns the rule for memory that a cluster stores when its level is raised. Jobs of an existing cluster may use more
+ * memory than they request, because that had no effect, so such a cluster continues to only reserve it. A new cluster
+ * has the latest level before it has its first node.
  */
 export function memoryAfterRaise(state: Pick<ClusterState, 'cluster' | 'nodes'>): Pick<ClusterRecord, 'memory'> {
   return !clusterHas(state, 'enforcedMemory') && state.nodes.size > 0 ? { memory: 'reserve' } : {};
 }
 
-/** Keys contain at most a few names. */
+/** The maximum length of a key in the state database. Keys contain at most a few names. */
 const KEY_LENGTH_MAX = 4096;
 
 /**
- * From the leader: every member computes a digest of its state as it is after this entry. It changes nothing.
+ * Makes every member compute a digest of its state as it is after this entry. The leader proposes this, and it changes
+ * nothing.
  */
 export const compareState = defineLogCommand({
   kind: 'compareState',
   fields: {
-    /** The key in the state database from which on records are compared; empty: from the first. */
+    /** The first key of the state database that is compared. An empty key compares from the beginning. */
     from: textOf(KEY_LENGTH_MAX),
   },
   feature: 'stateComparison',
@@ -124,14 +128,15 @@ export const compareState = defineLogCommand({
 });
 
 /**
- * Written offline, by a recovery or a restore: the state becomes that of another cluster, whose only member is `keep`.
+ * Turns the state into that of another cluster, whose only member is `keep`. A recovery or a restore writes this
+ * command offline.
  */
 export const forkCluster = defineLogCommand({
   kind: 'forkCluster',
   fields: {
     clusterId: isId,
     keep: isNodeId,
-    /** What becomes of the values of secrets. Absent: they are kept, as is the cluster's key. */
+    /** Whether the values of secrets are forgotten. By default they are kept, as is the cluster key. */
     secrets: optional(oneOf('forget')),
   },
   scope: null,
@@ -146,12 +151,12 @@ export const forkCluster = defineLogCommand({
     const { state } = changes;
     if (state.cluster === null) return refuse('wrongState', 'there is no cluster yet');
     state.cluster = { ...state.cluster, clusterId };
-    // In the order of ids, which is the same at every replica.
+    // The nodes are removed in the order of their ids, which is the same at every replica.
     for (const node of [...new Set([...state.nodes.keys(), ...state.runners.keys()])].toSorted()) {
       if (node !== keep) removeMember(changes, node, 'atOnce');
     }
     changes.readmitNode(keep);
-    // They belong to the other cluster, which may still run. If it does not, they end by themselves.
+    // The machines belong to the original cluster, which may still run. If it does not, they end by themselves.
     for (const pool of [...state.pools.keys()].toSorted()) abandonMachines(changes, pool);
     // The text of a join token names the cluster as it was.
     for (const id of state.joinTokens.keys()) changes.put(state.joinTokens, id, null);
@@ -165,7 +170,7 @@ export const forkCluster = defineLogCommand({
   },
 });
 
-/** The names of secrets stay, so that users see which ones they have to set again. */
+/** Removes the values of all secrets. Their names stay, so that users see which ones they have to set again. */
 function forgetValues(changes: ChangeSet): void {
   const { secrets } = changes.state;
   for (const [key, secret] of secrets) changes.put(secrets, key, { ...secret, sealed: null });

@@ -20,10 +20,10 @@ export interface CommandsOfLayer extends TablesOfLayer {
   readonly commands?: Partial<Definitions<CommandKind>>;
 }
 
-/** A plain object, in which a lookup is faster than in a module. */
+/** The definitions of the core's commands by kind. A lookup in a plain object is faster than one in a module. */
 export const CORE_COMMANDS: Definitions<CoreCommand['kind']> = { ...table };
 
-/** The definition of the kind that a value from the log claims to be; null: no such kind is known. */
+/** Returns the definition for the kind that a value from the log claims to have, or null if that kind is unknown. */
 export function definitionOf(state: Pick<ClusterState, 'layers'>, value: unknown): CommandDefinition<Command> | null {
   if (!isObject(value)) return null;
   const { kind } = value;
@@ -36,7 +36,7 @@ export function definitionOf(state: Pick<ClusterState, 'layers'>, value: unknown
   return (definitions?.[kind as CommandKind] as CommandDefinition<Command> | undefined) ?? null;
 }
 
-/** The level that the cluster must have for this command. */
+/** Returns the level that the cluster must have for this command. */
 export function neededLevel(state: Pick<ClusterState, 'layers'>, command: Command): number {
   const { feature, featuresOfFields } = definitionOf(state, command) ?? {};
   const level = feature === undefined ? FIRST_LEVEL : FEATURES[feature];

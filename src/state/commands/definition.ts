@@ -8,19 +8,23 @@ import type { Caller, JobCaller, ProposalRule } from '../access/permissions.ts';
 import type { ChangeSet, CommandResult } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
 
+/** How a command appears in the audit log. */
 export interface AuditedCommand {
   /** The name of the endpoint in the API. */
   readonly action: string;
   readonly kind: AuditKind;
-  /** Ids or names. A token has both. */
+  /** The ids or names of the affected objects. A token is listed with both. */
   readonly objects: readonly string[];
-  /** Absent: each object is another thing. */
+  /** The number of affected objects. By default each element of `objects` counts as one. */
   readonly count?: number;
-  /** `createOnly`: if the object existed, nothing was changed. Absent: it was replaced. */
+  /** With `createOnly`, the command changes nothing if the object exists. By default it replaces the object. */
   readonly effect?: 'createOnly';
-  /** Absent: `activity` if jobs and blobs are all that the scope of the command is for. */
+  /**
+   * The chain for the entry. By default it follows from the command's scope, and is `activity` if that scope concerns
+   * only jobs and blobs.
+   */
   readonly chain?: AuditChain;
-  /** Who does it, if the cluster proposes it for someone without a token of the API. */
+  /** The principal to record if the cluster proposes the command for a caller without a token of the API. */
   readonly principal?: string;
 }
 
@@ -36,7 +40,7 @@ export type KeptByCommand =
       readonly deleted: readonly NameReference[];
     };
 
-/** The `keeps` of a command with the spec of a job. */
+/** Returns the `keeps` of a command that carries the spec of a job. */
 export function keptBySpec(spec: JobSpec | undefined): KeptByCommand | null {
   return spec?.inputs?.rootDigest === undefined ? null : { kind: 'spec', spec };
 }
@@ -46,28 +50,38 @@ export function keptBySpec(spec: JobSpec | undefined): KeptByCommand | null {
  * whether its proposer may propose this kind, then whether a job may do it with its own token, and then applies it.
  */
 export interface CommandDefinition<Command> extends ProposalRule<Command> {
-  /** What the cluster must have before it may be proposed. Absent: the command exists since version 0.1. */
+  /** The feature that the cluster must have before the command may be proposed. Commands of version 0.1 have none. */
   readonly feature?: Feature;
-  /** The same for fields that came later than the command itself. */
+  /** Returns the features that the command needs for fields that were added later than the command itself. */
   readonly featuresOfFields?: (command: Command) => UsedFeatures;
   /** Whether a value of this kind from the log has the fields of the command. */
   readonly isValid: Check<Command>;
-  /** What a running job may do with the token in its environment. Absent: nothing of this kind. */
+  /**
+   * Returns why a running job may not propose the command with its own token, or null if it may. Without this function,
+   * no job may.
+   */
   readonly permitJob?: (state: ClusterState, caller: JobCaller, command: Command) => Refusal | null;
   /**
-   * What the audit log says when a client does it. Absent or null: nothing, because it concerns only the work of the
-   * cluster. Its project is the first of `projectsOf`.
+   * Returns what the audit log records when a client proposes the command. The entry's project is the first of
+   * `projectsOf`. Nothing is recorded if this is absent or returns null, as for commands that concern only the work of
+   * the cluster.
    */
   readonly audit?: (command: Command, state: ClusterState) => AuditedCommand | null;
-  /** The proposing node measures this content, and refuses a project that would exceed its share. Absent or null: none. */
+  /**
+   * Returns the content that the command protects from eviction, if any. The proposing node measures it, and refuses a
+   * project that would exceed its share.
+   */
   readonly keeps?: (command: Command, state: ClusterState) => KeptByCommand | null;
-  /** Whether it adds to a table with `isHistory`. The proposing node then refuses it while a member's memory is full. */
+  /**
+   * Returns whether the command adds to a table with `isHistory`. The proposing node refuses such a command while a
+   * member's memory is full.
+   */
   readonly addsHistory?: (command: Command) => boolean;
   /** Changes the state, or refuses and changes nothing. It must be deterministic and total. */
   readonly apply: (changes: ChangeSet, command: Command, caller: Caller) => CommandResult;
   /**
-   * The result of the first of two equal proposals; null if the state no longer has it. It is needed by
-   * commands that create something. Absent: the result was only `ok`.
+   * Returns the result that the first of two equal proposals had, or null if the state no longer has it. Commands that
+   * create something need this function. Without it, the result is just `ok`.
    */
   readonly repeat?: (state: ClusterState, command: Command, by: Caller) => CommandResult | null;
 }

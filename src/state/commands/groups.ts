@@ -37,9 +37,8 @@ export const createGroup = defineLogCommand({
   fields: {
     id: isNewGroupId,
     spec: isGroupSpec,
-    /** Absent: none. */
     idempotency: optional(orNull(isIdempotency)),
-    /** Absent: the group has no lease. */
+    /** The duration of the group's lease. It is absent if the group has no lease. */
     leaseMs: optional(positiveUpTo(LIMITS.groupLeaseMaxMs)),
   },
   featuresOfFields: ({ leaseMs }) => [leaseMs !== undefined && 'groupLeases'],
@@ -109,7 +108,7 @@ export const cancelGroup = defineLogCommand({
   },
 });
 
-/** From the leader, which alone knows the renewals. */
+/** Cancels a group whose lease has expired. The leader proposes this, because only it knows the renewals. */
 export const expireGroupLease = defineLogCommand({
   kind: 'expireGroupLease',
   fields: { id: isAnyGroupId },
@@ -129,7 +128,7 @@ function findGroup({ groups }: ClusterState, id: GroupId): Group | Refusal {
   return groups.get(id) ?? refuse('unknownGroup', `no group has the id ${id}`);
 }
 
-/** A job changes only groups that it created. */
+/** Refuses a job that wants to change a group which it did not create. */
 export function permitOwnGroup({ groups }: ClusterState, caller: JobCaller, id: GroupId): Refusal | null {
   return groups.get(id)?.createdBy === caller.id ? null : NOT_OWN;
 }

@@ -35,7 +35,10 @@ import type { TokenRecord } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
 
-/** Identities of other systems in this cluster, and those of its jobs in other systems. */
+/**
+ * This file has the commands for the identities of other systems in this cluster, and for those of its jobs in other
+ * systems.
+ */
 
 const isRule = shape({
   claims: recordOf(isString),
@@ -75,7 +78,9 @@ export const setIdentityProvider = defineLogCommand({
   apply(changes, { name, issuer, audience, login, keys, ca, ttlMs, rules }, caller) {
     const { identityProviders, tokens } = changes.state;
     const known = identityProviders.get(name);
-    const other = [...identityProviders.values()].find((one) => one.issuer === issuer && one.name !== name);
+    const other = [...identityProviders.values()].find(
+      (provider) => provider.issuer === issuer && provider.name !== name,
+    );
     if (other !== undefined) {
       return refuse('conflict', `the identity provider ${other.name} has this issuer: add the rules there`, 'issuer');
     }
@@ -97,7 +102,7 @@ export const setIdentityProvider = defineLogCommand({
   },
 });
 
-/** Also revokes the tokens that identities of the provider have, and those that they created. */
+/** Deletes an identity provider. Also revokes the tokens of its identities, and the tokens that those created. */
 export const deleteIdentityProvider = defineLogCommand({
   kind: 'deleteIdentityProvider',
   fields: { name: isId },
@@ -123,7 +128,10 @@ export const deleteIdentityProvider = defineLogCommand({
 export const exchangeToken = defineLogCommand({
   kind: 'exchangeToken',
   fields: {
-    /** Derived from the identity token, so that the same one always leads to the same token. */
+    /**
+     * The id of the new token. It is derived from the identity token, so that the same identity token always leads to
+     * the same token.
+     */
     id: isTokenId,
     /** SHA-256 of the secret part, hex. */
     hash: isId,
@@ -143,7 +151,7 @@ export const exchangeToken = defineLogCommand({
     kind: 'token',
     objects: [id],
     effect: 'createOnly',
-    // Pipelines do this all the time.
+    // Pipelines exchange tokens all the time, so these entries stay out of the chain of settings.
     chain: 'access',
     principal: `identity:${provider}:${subject}`.slice(0, LIMITS.nameLength).toWellFormed(),
   }),
@@ -175,7 +183,7 @@ export const exchangeToken = defineLogCommand({
 });
 type ExchangeTokenCommand = CommandOf<typeof exchangeToken>;
 
-/** Subjects can be too long to be stored with each token. */
+/** Returns a hash of the provider and the subject, because subjects can be too long to be stored with each token. */
 function hashIdentity({ provider, subject }: ExchangeTokenCommand): string {
   return bytesToHex(sha256(utf8ToBytes(JSON.stringify([provider, subject]))));
 }
@@ -210,7 +218,10 @@ function deriveToken(
   };
 }
 
-/** Clocks may differ, and other systems accept a token for some minutes after its end. */
+/**
+ * How long a replaced signing key stays published. Clocks may differ, and other systems accept a token for some minutes
+ * after its expiry.
+ */
 const PUBLISHED_MS = 2 * LIMITS.identityTtlMs;
 
 export const isSigningKey = shape({ id: isId, x: isId, y: isId, sealed: isName } satisfies ChecksOf<
@@ -221,11 +232,11 @@ export const isSigningKey = shape({ id: isId, x: isId, y: isId, sealed: isName }
 export const setIssuerUrl = defineLogCommand({
   kind: 'setIssuerUrl',
   fields: {
-    /** Null: jobs have no identity, and those that they had are no longer accepted. */
+    /** The new issuer. With null, jobs have no identity, and the identities that they had are no longer accepted. */
     issuer: orNull(
       shape({
         url: isName,
-        /** Signs from now on. Tokens that the previous one has signed stay valid. */
+        /** The key that signs from now on. Tokens that the previous key has signed stay valid. */
         key: isSigningKey,
       }),
     ),
@@ -255,7 +266,10 @@ export const setIssuerUrl = defineLogCommand({
   },
 });
 
-/** From now on jobs have no identity, and the keys of those that they had are no longer published. */
+/**
+ * Removes the issuer and its signing keys. From now on jobs have no identity, and the keys of their earlier ones are no
+ * longer published.
+ */
 export function removeIssuer(changes: ChangeSet): void {
   const { state } = changes;
   for (const id of state.signingKeys.keys()) changes.put(state.signingKeys, id, null);

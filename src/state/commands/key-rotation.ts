@@ -27,7 +27,7 @@ export const rotateKey = defineLogCommand({
 const isRotationStep = variants({
   /** Every member has stored the new key. */
   switch: { keyId: isId, previousId: isId },
-  /** Every member uses it. The signing key replaces those that the old cluster key revealed. */
+  /** Every member uses the new key. The signing key replaces those that the old cluster key revealed. */
   close: { signingKey: isSigningKey },
   /** Every member refuses the old key, and everything is encrypted with the new one. */
   finish: {},
@@ -38,7 +38,7 @@ export type RotationStep = Checked<typeof isRotationStep>;
 
 const PHASE_BEFORE = { switch: 'distributing', close: 'switching', finish: 'closing', forget: 'done' } as const;
 
-/** From the leader; see docs/internals/formats.md#keys. */
+/** Carries out one step of a key rotation. The leader proposes this; see docs/internals/formats.md#keys. */
 export const advanceKeyRotation = defineLogCommand({
   kind: 'advanceKeyRotation',
   fields: {
@@ -86,7 +86,10 @@ function advance(changes: ChangeSet, keys: KeysRecord, step: RotationStep): Keys
   }
 }
 
-/** From the leader: replaces an encrypted text by the same text under the current key, unless it has changed since. */
+/**
+ * Replaces an encrypted text by the same text under the current key, unless it has changed since. The leader proposes
+ * this.
+ */
 export const reseal = defineLogCommand({
   kind: 'reseal',
   fields: {

@@ -14,10 +14,13 @@ import { DONE } from '../tables/change-set.ts';
 import { copiedLogKey, logKey } from '../tables/records.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
 
-/** Logs in one blob, so that no entry takes long. */
+/** The maximum number of logs in one blob, so that no entry takes long. */
 export const LOGS_PER_ARCHIVE = 1000;
 
-/** Bytes of the log of one attempt: when its parts were written, and both outputs. */
+/**
+ * The fields that describe the log of one attempt. `times`, `stdout` and `stderr` are the sizes in bytes of its
+ * timestamps and of its two outputs.
+ */
 const LOG_FIELDS = {
   job: isNewJobId,
   attempt: isPositive,
@@ -33,14 +36,17 @@ export const archiveLogs = defineLogCommand({
   fields: {
     blob: isName,
     logs: listOf(LOGS_PER_ARCHIVE, shape(LOG_FIELDS)),
-    /** The logs are copies that another machine had. They are read only while there are none of the attempts' machine. */
+    /**
+     * Whether the logs are copies that another machine had. A copy is read only while there is no log from the
+     * attempt's own machine.
+     */
     copied: optional(oneOf(true)),
   },
   scope: null,
   system: 'may',
   /**
-   * Final jobs are not in memory, so that nothing here checks whether they exist: the database drops records of logs
-   * whose job is purged, and removes them with their job.
+   * Records the logs without checking that their jobs exist, because final jobs are not in memory. The database drops
+   * the records of logs whose job is purged, and removes the others with their job.
    */
   apply(changes, { blob, logs, copied }) {
     const toKey = copied === true ? copiedLogKey : logKey;
@@ -54,7 +60,7 @@ export const archiveLogs = defineLogCommand({
 });
 export type ArchiveLogsCommand = CommandOf<typeof archiveLogs>;
 
-/** A short log in the entry that ends its attempt, where it needs no further sync. */
+/** Stores a short log in the entry that ends its attempt, where it needs no further sync. */
 export const keepLog = defineLogCommand({
   kind: 'keepLog',
   fields: {

@@ -48,26 +48,30 @@ const isProblem = shape({
 } satisfies ChecksOf<PoolProblem>);
 
 /**
- * Each change may be repeated. One that came too late, such as the drain of a machine whose worker has left, or that
- * concerns a forgotten machine, does nothing. Messages are cut to `engineMessageLength`.
+ * Checks a change of a pool's machines. Each change may be repeated. A change does nothing if it concerns a forgotten
+ * machine or comes too late, such as the drain of a machine whose worker has left. Messages are cut to
+ * `engineMessageLength`.
  */
 const isMachineChange = variants({
-  /** Refused unless the pool is active. The name comes from `machineName`. */
+  /** Requests a machine, whose name comes from `machineName`. This is refused unless the pool is active. */
   request: { name: isMachineName },
   /** The engine has the machine. */
   accept: { name: isMachineName, id: optional(isName) },
   /**
-   * As `accept`, for an anonymous machine; again when its addresses change. Refused if the machine has another id, or
-   * another machine this one.
+   * Accepts an anonymous machine, and is repeated when its addresses change. This is refused if the machine has another
+   * id, or if another machine has this id.
    */
   bind: { name: isMachineName, id: isName, addresses: listOf(LIMITS.machineAddresses, isName) },
   message: { name: isMachineName, message: orNull(isString) },
   /** Only a running machine drains. Its worker gets no jobs, but stays. */
   drain: { name: isMachineName, message: optional(isString) },
   cancelDrain: { name: isMachineName },
-  /** From any state. Refused if the machine has a job. Its worker and its token end at once. */
+  /** Stops a machine in any state, unless it has a job. Its worker and its token end at once. */
   stop: { name: isMachineName, message: optional(isString) },
-  /** Refused unless the machine is `requested` or `stopping`. A deleted pool goes with its last machine. */
+  /**
+   * Removes the record of a machine that is `requested` or `stopping`, and is refused otherwise. A deleted pool is
+   * removed with its last machine.
+   */
   forget: { name: isMachineName },
   problem: { problem: orNull(isProblem) },
   mismatch: { message: orNull(isString) },
@@ -75,8 +79,8 @@ const isMachineChange = variants({
 export type MachineChange = Checked<typeof isMachineChange>;
 
 /**
- * From the manager of a pool. If one change is refused, none is made, so changes that must not hold each other up belong
- * in separate commands of one proposal. A former manager gets `conflict`.
+ * Applies the changes that the manager of a pool proposes. If one change is refused, none is made, so changes that must
+ * not hold each other up belong in separate commands of one proposal. A former manager gets `conflict`.
  */
 export const changeMachines = defineLogCommand({
   kind: 'changeMachines',
@@ -107,34 +111,37 @@ export const changeMachines = defineLogCommand({
 });
 type ChangeMachinesCommand = CommandOf<typeof changeMachines>;
 
-/** The machines as they will be. Null: forgotten. */
+/** The changed machines by name, as they will be after the command. Null stands for a machine that is forgotten. */
 type Plan = Map<string, Machine | null>;
 
-function withReport(pool: Pool, one: MachineChange): Pool {
-  if (one.kind === 'problem') return { ...pool, problem: one.problem && toStoredProblem(one.problem) };
-  if (one.kind !== 'mismatch') return pool;
+function withReport(pool: Pool, change: MachineChange): Pool {
+  if (change.kind === 'problem') return { ...pool, problem: change.problem && toStoredProblem(change.problem) };
+  if (change.kind !== 'mismatch') return pool;
   const { mismatch: _, ...rest } = pool;
-  return one.message === null ? rest : { ...rest, mismatch: shortenMessage(one.message) };
+  return change.message === null ? rest : { ...rest, mismatch: shortenMessage(change.message) };
 }
 
 function planChanges(state: ClusterState, pool: Pool, command: ChangeMachinesCommand, at: Timestamp): Plan | Refusal {
   const plan: Plan = new Map();
   let count = state.machines.size;
-  for (const one of command.changes) {
-    if (one.kind === 'problem' || one.kind === 'mismatch') continue;
-    const before = (plan.has(one.name) ? plan.get(one.name) : state.machines.get(one.name)) ?? null;
-    if (before !== null && before.pool !== pool.name) return refuse('forbidden', `${one.name} belongs to another pool`);
-    if (before === null && (one.kind !== 'request' || plan.has(one.name))) continue;
+  for (const change of command.changes) {
+    if (change.kind === 'problem' || change.kind === 'mismatch') continue;
+    const before = (plan.has(change.name) ? plan.get(change.name) : state.machines.get(change.name)) ?? null;
+    if (before !== null && before.pool !== pool.name)
+      return refuse('forbidden', `${change.name} belongs to another pool`);
+    if (before === null && (change.kind !== 'request' || plan.has(change.name))) continue;
     if (before === null && ++count > LIMITS.machines)
       return refuse('tooManyRequests', `the cluster has ${LIMITS.machines} machines (machines)`);
     const after =
       before === null
-        ? requestMachine(pool, one.name, command.manager.node, at)
-        : changeMachine(state, before, one, at);
+        ? requestMachine(pool, change.name, command.manager.node, at)
+        : changeMachine(state, before, change, at);
     if (isRefusal(after)) return after;
-    if (after !== before) plan.set(one.name, after);
+    if (after !== before) plan.set(change.name, after);
   }
-  return (command.changes.some(({ kind }) => kind === 'bind') ? refuseSharedId(state, pool.name, plan) : null) ?? plan;
+  const bindsMachines = command.changes.some(({ kind }) => kind === 'bind');
+  if (!bindsMachines) return plan;
+  return refuseSharedId(state, pool.name, plan) ?? plan;
 }
 
 function requestMachine(pool: Pool, machine: string, requestedBy: NodeId, at: Timestamp): Machine | Refusal {
@@ -146,35 +153,36 @@ function requestMachine(pool: Pool, machine: string, requestedBy: NodeId, at: Ti
 function changeMachine(
   state: ClusterState,
   machine: Machine,
-  one: Exclude<MachineChange, { kind: 'problem' | 'mismatch' }>,
+  change: Exclude<MachineChange, { kind: 'problem' | 'mismatch' }>,
   at: Timestamp,
 ): Machine | null | Refusal {
   const enter = (next: Machine['state'], message?: string): Machine =>
     withMessage({ ...machine, state: next, changedAt: at }, message);
-  switch (one.kind) {
+  switch (change.kind) {
     case 'request':
       return machine;
     case 'accept':
-      return { ...asAccepted(machine, at), ...(one.id !== undefined && { id: one.id }) };
+      return { ...asAccepted(machine, at), ...(change.id !== undefined && { id: change.id }) };
     case 'bind':
-      if ((machine.id ?? one.id) !== one.id) return refuse('wrongState', `the machine ${machine.name} has another id`);
-      return { ...asAccepted(machine, at), id: one.id, addresses: one.addresses };
+      if ((machine.id ?? change.id) !== change.id)
+        return refuse('wrongState', `the machine ${machine.name} has another id`);
+      return { ...asAccepted(machine, at), id: change.id, addresses: change.addresses };
     case 'message':
-      return withMessage(machine, one.message ?? undefined);
+      return withMessage(machine, change.message ?? undefined);
     case 'drain':
-      return machine.state === 'running' ? enter('draining', one.message) : machine;
+      return machine.state === 'running' ? enter('draining', change.message) : machine;
     case 'cancelDrain':
       return machine.state === 'draining' ? enter('running') : machine;
     case 'stop':
       if (machine.state === 'stopping') return machine;
       if (machine.worker !== undefined && (state.allocations.get(machine.worker)?.jobs.size ?? 0) > 0)
         return refuse('wrongState', `the machine ${machine.name} has a job`);
-      return enter('stopping', one.message ?? machine.message);
+      return enter('stopping', change.message ?? machine.message);
     case 'forget':
       if (machine.state === 'requested' || machine.state === 'stopping') return null;
       return refuse('wrongState', `the machine ${machine.name} is ${machine.state}, and must be stopped first`);
     default:
-      return unreachable(one);
+      return unreachable(change);
   }
 }
 
@@ -203,7 +211,7 @@ function explainInterruptions(changes: ChangeSet, machine: Machine): void {
   }
 }
 
-/** A worker with a shared token may come before the engine lists its machine. */
+/** Binds workers with a shared token that were admitted before the engine listed their machines. */
 function bindEarlyWorkers(changes: ChangeSet, pool: string, plan: Plan): void {
   const { workerCredentials, tokens } = changes.state;
   const waiting = new Set([...plan.values()].filter((machine) => machine !== null).filter(awaitsWorker));
@@ -212,7 +220,7 @@ function bindEarlyWorkers(changes: ChangeSet, pool: string, plan: Plan): void {
       machine === undefined && token !== undefined && tokens.get(token)?.workers?.pool === pool,
   );
   for (const [id, credential] of early.sort(([a], [b]) => (a < b ? -1 : 1))) {
-    const machine = waiting.values().find((one) => hostsWorker(one, credential));
+    const machine = waiting.values().find((candidate) => hostsWorker(candidate, credential));
     if (machine === undefined) continue;
     waiting.delete(machine);
     bindWorker(changes, machine, id);

@@ -31,7 +31,7 @@ export const createJoinToken = defineLogCommand({
     id: isTokenId,
     /** SHA-256 of the secret part, hex. */
     hash: isId,
-    /** Nodes that may join with it. */
+    /** The number of nodes that may join with the token. */
     uses: isPositive,
     expiresAt: isTime,
   },
@@ -58,7 +58,10 @@ export const createJoinToken = defineLogCommand({
   },
 });
 
-/** A node joins the cluster. It may repeat this with the same token, because it may not have received the result. */
+/**
+ * Admits a node to the cluster. The node may repeat this with the same token, because it may not have received the
+ * result.
+ */
 export const useJoinToken = defineLogCommand({
   kind: 'useJoinToken',
   fields: { id: isTokenId, hash: isId, node: isNodeId, addresses: isAddresses, version: isName },
@@ -104,7 +107,7 @@ export function findJoinToken(
   return { ok: true, token };
 }
 
-/** From a node itself, when it has started or its addresses have changed. */
+/** Updates the record of a member. The node itself proposes this when it has started or its addresses have changed. */
 export const announceNode = defineLogCommand({
   kind: 'announceNode',
   fields: {
@@ -122,7 +125,9 @@ export const announceNode = defineLogCommand({
     putMember(changes, { id, addresses, http, version, ...(engines && { engines }), ...(platform && { platform }) }),
 });
 
-/** Stores the role that a user requests for a member. The leader changes the membership, and retries until it succeeds. */
+/**
+ * Stores the role that a user requests for a member. The leader changes the membership, and retries until it succeeds.
+ */
 export const setDesiredRole = defineLogCommand({
   kind: 'setDesiredRole',
   fields: { node: isNodeId, role: oneOf('voter', 'learner', 'leave', 'none') },
@@ -133,7 +138,7 @@ export const setDesiredRole = defineLogCommand({
     kind: 'member',
     objects: [node],
   }),
-  /** A member that is leaving receives no new jobs. */
+  /** Stores the role, and drains the runner of a member that is leaving. */
   apply(changes, { node: id, role }) {
     const { nodes, runners } = changes.state;
     const known = nodes.get(id);
@@ -146,7 +151,9 @@ export const setDesiredRole = defineLogCommand({
   },
 });
 
-/** Removes a node that is no longer a member, with its record and its runner. What it still sends is refused. */
+/**
+ * Removes a node that is no longer a member, with its record and its runner. Whatever the node still sends is refused.
+ */
 export const forgetNode = defineLogCommand({
   kind: 'forgetNode',
   fields: { node: isNodeId },
@@ -154,14 +161,14 @@ export const forgetNode = defineLogCommand({
   system: 'may',
   audit: ({ node }) => ({ action: 'removeMember', kind: 'member', objects: [node] }),
   apply(changes, { node }) {
-    // It may have received the key of a rotation that is under way.
+    // The node may have received the key of a rotation that is under way.
     if (changes.state.nodes.has(node)) restartRotation(changes);
     removeMember(changes, node, 'afterLease');
     return DONE;
   },
 });
 
-/** Puts the record of a member. What a user asked for it stays. */
+/** Stores the record of a member, and keeps the role that a user has requested for it. */
 function putMember(changes: ChangeSet, record: Omit<NodeRecord, 'desiredRole'>): CommandResult {
   const { nodes } = changes.state;
   const refusal = refuseMember(changes.state, record.id);
@@ -175,14 +182,14 @@ function putMember(changes: ChangeSet, record: Omit<NodeRecord, 'desiredRole'>):
   return DONE;
 }
 
-/** Null if the node may be or become a member. */
+/** Returns why a node may not be or become a member, or null if it may. */
 export function refuseMember(state: ClusterState, node: NodeId): Refusal | null {
   const isFull = !state.nodes.has(node) && state.nodes.size >= LIMITS.members;
   const full = isFull ? refuse('tooManyRequests', `the cluster has ${LIMITS.members} members (members)`) : null;
   return refuseRemoved(state, node) ?? full;
 }
 
-/** What a node sent before it was removed may still arrive, and it may be started again. Null: it was not removed. */
+/** Refuses a node that was removed. Commands that it sent earlier may still arrive, and it may be started again. */
 export function refuseRemoved(state: ClusterState, node: NodeId): Refusal | null {
   if (!state.removed.has(node)) return null;
   return refuse('memberRemoved', `the node ${node} was removed from the cluster and cannot rejoin with this id`);

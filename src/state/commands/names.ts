@@ -66,7 +66,10 @@ export const changeNames = defineLogCommand({
     deleted: listOf(LIMITS.namesAtOnce, isDeletedName),
     /** Names that must exist, or nothing is changed: an index of images needs its manifests. */
     needed: optional(listOf(LIMITS.contentParts, shape(NAME_FIELDS))),
-    /** The owner of the names that the cluster itself sets, such as the job whose cache it stores. Null: the caller. */
+    /**
+     * The owner of names that the cluster itself sets, such as the job whose cache it stores. With null, the caller
+     * owns them.
+     */
     owner: orNull(isName),
   },
   feature: 'contentNames',
@@ -77,7 +80,7 @@ export const changeNames = defineLogCommand({
   addsHistory: ({ set }) => set.length > 0,
   projectsOf: (_, { set, deleted }) => [...set, ...deleted].map(({ project }) => project),
   audit({ set, deleted }) {
-    // The registry marks layers that no image has yet.
+    // The registry's marks on layers that no image has yet are not audited.
     const named = [...set, ...deleted].filter(({ space }) => space !== UPLOAD_SPACE);
     if (named.length === 0) return null;
     const objects = named.map(({ space, name }) => `${space}/${name}`);
@@ -130,7 +133,7 @@ export const changeNames = defineLogCommand({
   },
 });
 
-/** The names whose changes can mark images as replaced, or remove that mark. */
+/** Returns the names whose changes can mark images as replaced, or remove that mark. */
 function trackedImages<Name extends NameReference>(state: ClusterState, names: readonly Name[]): readonly Name[] {
   return clusterHas(state, 'unusedImages') ? names.filter(({ space }) => space === IMAGE_SPACE) : [];
 }
@@ -226,7 +229,10 @@ export const deleteManifest = defineLogCommand({
   },
 });
 
-/** From the cluster: like `deleteManifest`, but nothing changes if the image was pushed or used since it was read. */
+/**
+ * Deletes an image like `deleteManifest`, unless it was pushed or used since it was read. The cluster itself proposes
+ * this.
+ */
 export const deleteUnusedImage = defineLogCommand({
   kind: 'deleteUnusedImage',
   fields: {
@@ -234,7 +240,7 @@ export const deleteUnusedImage = defineLogCommand({
     path: textOf(LIMITS.contentNameLength),
     digest: isDigest,
     reason: oneOf<UnusedReason[]>('replaced', 'expired'),
-    /** As in `UnusedImage`. */
+    /** The `usedAt` of the `UnusedImage` that the proposer found. */
     usedAt: isTime,
   },
   feature: 'unusedImages',

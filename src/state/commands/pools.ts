@@ -42,7 +42,7 @@ import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
 
-/** Levels of nesting. The templates of engines have about ten. */
+/** The maximum nesting depth of a pool's settings. The templates of engines have about ten levels. */
 const SETTINGS_DEPTH = 32;
 
 const isPoolSettings = shape({
@@ -91,7 +91,7 @@ const isPoolSettings = shape({
   cost: isAmount,
 } satisfies ChecksOf<PoolSettings>);
 
-/** Creates a pool, or replaces its settings. A paused pool stays so, and one that is being deleted is kept. */
+/** Creates a pool, or replaces its settings. A paused pool stays paused, and the deletion of a pool is cancelled. */
 export const setPool = defineLogCommand({
   kind: 'setPool',
   fields: {
@@ -116,7 +116,8 @@ export const setPool = defineLogCommand({
     const settings = withPlatform(state, given);
     const known = state.pools.get(name);
     const kept = known?.state === 'deleting' ? undefined : known;
-    // This comes before the condition, because a client repeats a request whose answer was lost.
+    // Equal settings are accepted before `ifIndex` is checked, because a client repeats a request whose answer was
+    // lost.
     if (kept !== undefined && kept.written === written && isSame(kept.settings, settings))
       return { ok: true, existed: true };
     const stale = refuseStaleChange(`the pool ${name}`, kept && indexOfPool(kept), ifIndex);
@@ -146,7 +147,7 @@ export const setPool = defineLogCommand({
   },
 });
 
-/** Why these settings would be refused now. The dry run asks this too. */
+/** Returns why these settings would be refused now, or null. A dry run uses this too. */
 export function refusePool(state: ClusterState, name: string, settings: PoolSettings): Refusal | null {
   const known = state.pools.get(name);
   if (known === undefined && state.pools.size >= LIMITS.pools)
@@ -154,7 +155,10 @@ export function refusePool(state: ClusterState, name: string, settings: PoolSett
   return refuseUnusable(state, settings) ?? (known === undefined ? null : refuseMove(state, known, settings.driver));
 }
 
-/** The new driver would not list the existing machines, so they would be forgotten while they run. */
+/**
+ * Refuses to change the engine or the place of a pool that has machines. The new driver would not list them, so they
+ * would be forgotten while they run.
+ */
 function refuseMove(state: ClusterState, { name, settings }: Pool, driver: DriverSettings): Refusal | null {
   const placeOf = ({ kind, engine, place }: DriverSettings): Record<string, unknown> => ({ kind, engine, ...place });
   const before = placeOf(settings.driver);
@@ -185,7 +189,7 @@ function replaceSettings(changes: ChangeSet, known: Pool, settings: PoolSettings
   }
 }
 
-/** The settings that a machine gets when it starts. */
+/** Returns the settings that a machine gets when it starts. */
 function pickBlueprint({ driver, machine, urls, ca, lifetimeMs, jobsPerMachine }: PoolSettings): unknown {
   return { driver, machine, urls, ca, lifetimeMs, jobsPerMachine };
 }
@@ -203,7 +207,7 @@ function isSame(a: unknown, b: unknown): boolean {
   return Object.keys({ ...a, ...b }).every((key) => isSame(a[key], b[key]));
 }
 
-/** A paused pool starts no machines. Resuming also ends the wait after a problem. */
+/** Pauses or resumes a pool. A paused pool starts no machines. Resuming also ends the wait after a problem. */
 export const pausePool = defineLogCommand({
   kind: 'pausePool',
   fields: { name: isId, mode: oneOf('pause', 'resume') },
@@ -224,12 +228,16 @@ export const pausePool = defineLogCommand({
   },
 });
 
-/** The manager drains and stops the machines of the pool, which is removed with the last one. */
+/**
+ * Begins the deletion of a pool. Its manager drains and stops the machines, and the pool is removed with the last one.
+ */
 export const deletePool = defineLogCommand({
   kind: 'deletePool',
   fields: {
     name: isId,
-    /** For an engine that is gone: all records are removed at once, and the attempts on the machines are lost. */
+    /**
+     * Removes all records at once, which is meant for an engine that is gone. The attempts on the machines are lost.
+     */
     force: optional(oneOf(true)),
   },
   feature: 'pools',
@@ -248,14 +256,14 @@ export const deletePool = defineLogCommand({
 });
 
 /**
- * From the leader. The epoch of a new manager is the index of this entry, so none is used twice, even by a later pool of
- * the same name. Naming the current manager changes nothing.
+ * Names the manager of a pool. The leader proposes this. The epoch of a new manager is the index of this entry, so no
+ * epoch is used twice, even by a later pool of the same name. Naming the current manager changes nothing.
  */
 export const setPoolManager = defineLogCommand({
   kind: 'setPoolManager',
   fields: {
     pool: isId,
-    /** Null: no live member has the engine. */
+    /** The new manager, or null if no live member has the engine. */
     node: orNull(isNodeId),
   },
   feature: 'pools',

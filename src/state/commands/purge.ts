@@ -16,10 +16,13 @@ import { DONE } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { defineLogCommand } from './definition.ts';
 
-/** Jobs that one entry purges, so that none takes long. */
+/** The number of jobs that one entry purges, so that no entry takes long. */
 export const JOBS_PER_PURGE = 1000;
 
-/** @param record null: it is gone */
+/**
+ * Describes a final job for the command `purge`.
+ * @param record the job's record, or null if it is gone
+ */
 export function purgedJob({ id, index }: Pick<Job, 'id' | 'index'>, record: Job | null): PurgedJob {
   const { files, logs } = storedBy(record?.past ?? []);
   if (record === null) return { job: id, index };
@@ -29,34 +32,36 @@ export function purgedJob({ id, index }: Pick<Job, 'id' | 'index'>, record: Job 
 const isPurgedJob = shape({
   job: isNewJobId,
   index: isCount,
-  /** Absent: it is not known, as at level 1. */
+  /** The job's project. It is absent if it is not known, as at level 1. */
   project: optional(isName),
-  /** Absent: nothing that the cluster counted. */
+  /** The bytes that the job has stored. They are absent if the cluster counted none. */
   stored: optional(shape({ files: isCount, logs: isCount } satisfies ChecksOf<StoredBytes>)),
 });
 export type PurgedJob = Checked<typeof isPurgedJob>;
 
-/** From the leader: removes final jobs that were kept long enough, or of which there are too many. */
+/** Removes final jobs that were kept long enough, or of which there are too many. The leader proposes this. */
 export const purge = defineLogCommand({
   kind: 'purge',
   fields: {
     /** Final jobs are not in memory: `index` is that of the record that the leader read, which made the job final. */
     jobs: listOf(JOBS_PER_PURGE, isPurgedJob),
-    /** All jobs were read when at least this entry was applied. Needed if any of them has `stored`. */
+    /**
+     * The log index that had at least been applied when the jobs were read. It is needed if any of them has `stored`.
+     */
     readAt: optional(isCount),
   },
   featuresOfFields: ({ readAt }) => [readAt !== undefined && 'storedBytes'],
   scope: null,
   system: 'may',
-  /** A job that was revived since its record was read stays, also when it is final again. */
+  /** Purges the jobs, except those that were revived since their records were read, even if they are final again. */
   apply(changes, { jobs, readAt = 0 }) {
     const { jobs: live, revived, cluster } = changes.state;
     const counted = jobs.some(({ stored }) => stored !== undefined);
-    // Another leader may have purged some of them already, and what they had stored would be subtracted twice.
+    // Another leader may have purged some of the jobs already, and their stored bytes would be subtracted twice.
     const outdated = counted ? refuseIfPurgedSince(changes.state, readAt) : null;
     if (outdated !== null) return outdated;
     // Replicas of level 1 report a job as often as it is named.
-    const purged = counted ? new Map(jobs.map((one) => [one.job, one])).values() : jobs;
+    const purged = counted ? new Map(jobs.map((entry) => [entry.job, entry])).values() : jobs;
     for (const { job, index, project, stored } of purged) {
       if (live.has(job) || (revived.get(job)?.index ?? 0) > index) continue;
       changes.purgeJob(job, project);
@@ -77,7 +82,7 @@ export const deleteJob = defineLogCommand({
   kind: 'deleteJob',
   fields: {
     purged: isPurgedJob,
-    /** The job was read when at least this entry was applied. */
+    /** The log index that had at least been applied when the job was read. */
     readAt: isCount,
   },
   feature: 'jobDeletion',

@@ -36,7 +36,7 @@ type Registration = Omit<RegisterRunnerCommand, 'kind' | 'hosted'>;
 
 const OF_OTHER_KIND = refuse('conflict', 'a member and a hosted runner cannot have the same id');
 
-/** Starts of one runner that are known to have come back; the oldest are forgotten. */
+/** The number of a runner's incarnations that are remembered as having returned. The oldest are forgotten. */
 const RETURNED_KEPT = 8;
 
 const isHosted = shape({
@@ -48,7 +48,10 @@ const isHosted = shape({
   lostAt: optional(isTime),
 } satisfies ChecksOf<HostedRunner>);
 
-/** From a node, when its runner process has started or is connected again, or when a hosted runner asks it for jobs. */
+/**
+ * Registers a runner. A node proposes this when its runner process has started or is connected again, or when a hosted
+ * runner asks it for jobs.
+ */
 export const registerRunner = defineLogCommand({
   kind: 'registerRunner',
   fields: {
@@ -56,7 +59,9 @@ export const registerRunner = defineLogCommand({
     incarnation: isIncarnation,
     total: isResources,
     labels: isLabels,
-    /** Jobs whose attempts have ended at an earlier start of it, and whose end is not reported yet: they are not lost. */
+    /**
+     * The jobs whose attempts ended at an earlier incarnation, and whose end is not reported yet. They are not lost.
+     */
     ended: optional(listOf(Infinity, isAnyJobId)),
     hosted: optional(isHosted),
     lostAfterMs: optional(isPositive),
@@ -67,7 +72,7 @@ export const registerRunner = defineLogCommand({
   ],
   scope: null,
   system: 'may',
-  /** What an earlier process of this runner held is lost with it; a draining runner stays so when it comes back. */
+  /** Stores the registration. The attempts of an earlier incarnation are lost, and a draining runner keeps draining. */
   apply(changes, command): CommandResult {
     const { state } = changes;
     const { runner: id, hosted } = command;
@@ -83,7 +88,10 @@ export const registerRunner = defineLogCommand({
 });
 type RegisterRunnerCommand = CommandOf<typeof registerRunner>;
 
-/** @param own the fields of this kind of runner */
+/**
+ * Stores the record of a runner that has registered, and ends the attempts of its earlier incarnation.
+ * @param own the fields that only this kind of runner has
+ */
 export function putRegistration(changes: ChangeSet, registration: Registration, own: Partial<RunnerRecord>): void {
   const { state, now } = changes;
   const { runner: id, incarnation, total, labels, lostAfterMs } = registration;
@@ -116,10 +124,10 @@ function refuseMemberRunner(state: ClusterState, known: RunnerRecord | undefined
   return refuse('tooManyRequests', `the cluster has ${LIMITS.members} runners (members)`);
 }
 
-/** Makes room for a new one by removing the one of the same token that was lost first. */
+/** Admits a hosted runner. At a limit, it makes room by removing the runner of the same token that was lost first. */
 function admitHosted(changes: ChangeSet, known: RunnerRecord | undefined, { token }: HostedRunner): Refusal | null {
   if (known !== undefined) return known.hosted === undefined ? OF_OTHER_KIND : null;
-  const all = [...changes.state.runners.values()].filter((one) => one.hosted !== undefined);
+  const all = [...changes.state.runners.values()].filter((runner) => runner.hosted !== undefined);
   const own = all.filter(({ hosted }) => hosted?.token === token);
   if (own.length < LIMITS.tokenRunners && all.length < LIMITS.hostedRunners) return null;
   const lostAt = ({ hosted }: RunnerRecord): number => hosted?.lostAt ?? Infinity;
@@ -136,7 +144,10 @@ function withoutLoss({ name, token, maxJobs, resources, silenceMs }: HostedRunne
   return { name, token, maxJobs, resources, silenceMs };
 }
 
-/** A second registration of one start need not name them again. */
+/**
+ * Returns the jobs whose attempts ended at an earlier incarnation. A second registration of one incarnation need not
+ * name them again.
+ */
 function endedBefore(state: ClusterState, { runner: id, incarnation, ended = [] }: Registration) {
   const known = state.runners.get(id);
   const noted = known?.incarnation === incarnation ? (known.ended ?? []) : [];
@@ -146,14 +157,17 @@ function endedBefore(state: ClusterState, { runner: id, incarnation, ended = [] 
   });
 }
 
-/** A lost runner that comes back as the same process shows that no job had ended that process. */
+/**
+ * Returns the incarnations that came back after they were lost. Such a return shows that no job had killed the runner
+ * process.
+ */
 function returnedIncarnations(known: RunnerRecord | undefined, incarnation: Incarnation): RunnerRecord['returned'] {
   if (known?.state !== 'lost' || known.incarnation !== incarnation) return known?.returned;
   const before = known.returned?.filter((other) => other !== incarnation) ?? [];
   return [...before, incarnation].slice(-RETURNED_KEPT);
 }
 
-/** A draining runner finishes its jobs and gets no new ones. */
+/** Begins or ends the drain of a runner. A draining runner finishes its jobs and gets no new ones. */
 export const drainRunner = defineLogCommand({
   kind: 'drainRunner',
   fields: { runner: isNodeId, mode: oneOf('drain', 'undrain') },
@@ -179,7 +193,7 @@ export const drainRunner = defineLogCommand({
   },
 });
 
-/** From a member whose runner process ends as planned. The runner gets no jobs until it is registered again. */
+/** Records that a member's runner process ends as planned. The runner gets no jobs until it is registered again. */
 export const stopRunner = defineLogCommand({
   kind: 'stopRunner',
   fields: { runner: isNodeId, incarnation: isIncarnation },
@@ -195,7 +209,7 @@ export const stopRunner = defineLogCommand({
   },
 });
 
-/** From a node that a hosted runner or a worker has informed of its stop. A worker's credential ends with it. */
+/** Removes a hosted runner or a worker that has informed a node of its stop. A worker's credential is removed too. */
 export const leaveRunner = defineLogCommand({
   kind: 'leaveRunner',
   fields: { runner: isNodeId, incarnation: isIncarnation },
@@ -220,13 +234,15 @@ export const leaveRunner = defineLogCommand({
   },
 });
 
-/** From the leader, when the lease of this incarnation is over. */
+/** Marks a runner as lost. The leader proposes this when the lease of this incarnation is over. */
 export const loseRunner = defineLogCommand({
   kind: 'loseRunner',
   fields: {
     runner: isNodeId,
     incarnation: isIncarnation,
-    /** Of the registration whose lease is over. A later one has begun a new lease, and is not lost. */
+    /**
+     * The time of the registration whose lease is over. A later registration has begun a new lease, and is not lost.
+     */
     registeredAt: optional(isTime),
   },
   featuresOfFields: ({ registeredAt }) => [registeredAt !== undefined && 'lossOfRegistration'],

@@ -31,16 +31,18 @@ import { submit, submitAs } from './submit.ts';
 
 const MAX_MESSAGE_LENGTH = 4096;
 
-/** From the leader, which knows cron lines and time zones: when a schedule fires next. */
+/**
+ * Stores when a schedule fires next. The leader proposes this, because it evaluates cron expressions and time zones.
+ */
 export const planSchedule = defineLogCommand({
   kind: 'planSchedule',
   fields: {
     ...SCHEDULE_NAME_FIELDS,
     revision: isCount,
     after: isTime,
-    /** The first time after `after`; null: there is none. */
+    /** The first firing time after `after`, or null if there is none. */
     next: orNull(isTime),
-    /** Why its line cannot be read; null: it can. */
+    /** Why the cron expression cannot be read, or null if it can. */
     problem: orNull(shape({ code: isName as Check<RejectionCode>, message: textOf(MAX_MESSAGE_LENGTH) })),
   },
   featuresOfFields: featuresOfName,
@@ -53,7 +55,7 @@ export const planSchedule = defineLogCommand({
     if (isRefusal(schedule)) return schedule;
     const { timing } = schedule;
     const isUnplanned = timing.state === 'unplanned' && timing.after === after;
-    // Its line may turn out to be unreadable when its time has come.
+    // The cron expression may turn out to be unreadable only when the schedule is due.
     const isDue = timing.state === 'planned' && timing.at === after && problem !== null;
     if (!isUnplanned && !isDue) return refuse('wrongState', 'the schedule is not waiting to be planned from that time');
     if (next !== null && next <= after) return refuse('invalidRequest', 'the next time must be after the previous one');
@@ -65,8 +67,8 @@ export const planSchedule = defineLogCommand({
 });
 
 /**
- * From the leader, when the time `due` of a schedule has come. Of all its times that have come since, only the last
- * one, `latest`, is fired.
+ * Fires a schedule. The leader proposes this when the time `due` has come. If several firing times have passed, only
+ * the last one, `latest`, is fired.
  */
 export const fireSchedule = defineLogCommand({
   kind: 'fireSchedule',
@@ -75,9 +77,9 @@ export const fireSchedule = defineLogCommand({
     revision: isCount,
     due: isTime,
     latest: isTime,
-    /** The first time after `latest`; null: there is none. */
+    /** The first firing time after `latest`, or null if there is none. */
     next: orNull(isTime),
-    /** The times from `due` to before `latest`. */
+    /** The number of firing times from `due` up to but excluding `latest`. */
     missed: shape({ count: isCount, of: oneOf('exact', 'atLeast') }),
     job: isNewJobId,
   },
@@ -94,7 +96,9 @@ export const fireSchedule = defineLogCommand({
     if (timing.state !== 'planned' || timing.at !== due)
       return refuse('wrongState', 'the schedule is not due at that time');
     if (latest > now.at) return refuse('wrongState', 'the schedule is not due yet');
-    const isSound = latest >= due && latest > due === missed.count > 0 && (next === null || next > latest);
+    const hasSkippedTimes = latest > due;
+    const hasMissedTimes = missed.count > 0;
+    const isSound = latest >= due && hasSkippedTimes === hasMissedTimes && (next === null || next > latest);
     if (!isSound) return refuse('invalidRequest', 'the times of the firing contradict each other');
     const isTooLate = now.at - latest > schedule.catchUpMs;
     const count = missed.count + (isTooLate ? 1 : 0);
@@ -116,7 +120,6 @@ export const triggerSchedule = defineLogCommand({
     ...SCHEDULE_NAME_FIELDS,
     /** The id for the new job. */
     job: isNewJobId,
-    /** Absent: none. */
     idempotency: optional(orNull(isIdempotency)),
   },
   featuresOfFields: featuresOfName,
@@ -124,7 +127,7 @@ export const triggerSchedule = defineLogCommand({
   system: 'mayNot',
   projectsOf: projectsOfSchedule,
   audit: ({ name }) => ({ action: 'triggerSchedule', kind: 'schedule', objects: [name], effect: 'createOnly' }),
-  /** The reason why it cannot fire is returned and not recorded in the schedule. */
+  /** Fires the schedule. If it cannot fire, the reason is returned and not recorded in the schedule. */
   apply(changes, command, caller) {
     const { name, job, idempotency = null } = command;
     const known = knownRequest(changes.state, idempotency, caller, 'job');
@@ -146,7 +149,7 @@ export const triggerSchedule = defineLogCommand({
   repeat: (state, { job, idempotency = null }, by) => repeatedRequest(state, idempotency, by, { job }),
 });
 
-/** The schedule as it was when the leader looked at it, or a refusal if it was changed since. */
+/** Returns the schedule, or a refusal if it was changed since the leader read it. */
 function findUnchanged(state: ClusterState, command: ScopedName & { readonly revision: number }): Schedule | Refusal {
   const schedule = findSchedule(state, command);
   if (isRefusal(schedule) || schedule.revision === command.revision) return schedule;
@@ -186,7 +189,7 @@ function startFiring(changes: ChangeSet, schedule: Schedule, firing: BufferedFir
 export function startBuffered(changes: ChangeSet): void {
   const { state } = changes;
   for (let ended = changes.takeEndedSchedules(); ended.length > 0; ended = changes.takeEndedSchedules()) {
-    // In all projects, because a schedule may have moved to another one since it submitted the job.
+    // Schedules of this name are looked up in all projects, because one may have moved since it submitted the job.
     for (const schedule of ended.flatMap((name) => state.schedules.named(name))) {
       if (schedule.buffered === null || countUnfinished(state, schedule) > 0) continue;
       changes.putSchedule(submitNow(changes, { ...schedule, buffered: null }, schedule.buffered));

@@ -59,7 +59,7 @@ export const createSchedule = defineLogCommand({
   projectsOf: (_, { settings }) => [projectOfSpec(settings.spec)],
   audit: ({ name }) => ({ action: 'createSchedule', kind: 'schedule', objects: [name], effect: 'createOnly' }),
   keeps: ({ settings }) => keptBySpec(settings.spec),
-  /** To create the same schedule again changes nothing. */
+  /** Creates the schedule. Creating the same schedule again changes nothing. */
   apply(changes, { name, settings }, caller) {
     const { state, now } = changes;
     const limited = limitJob(caller, settings.spec);
@@ -84,7 +84,7 @@ export const createSchedule = defineLogCommand({
   },
 });
 
-/** Only the settings, and always in this order, so that two of them can be compared as text. */
+/** Returns only the settings, always in the same order, so that two sets of them can be compared as text. */
 function pickSettings({ cron, timeZone, spec, overlap, catchUpMs, mode }: ScheduleSettings): ScheduleSettings {
   return { cron, timeZone, spec, overlap, catchUpMs, mode };
 }
@@ -118,7 +118,7 @@ export const setSchedule = defineLogCommand({
     const limited = limitStoredJob(caller, change.spec ?? schedule.spec, isTakeover ? kept : undefined);
     if (isRefusal(limited)) return limited;
     const refusal = refuseLogin(changes.state, caller);
-    // Everyone may pause a schedule or change its times. It continues as that of its owner.
+    // A login may pause a schedule or change its times, and the schedule then keeps its owner.
     if (refusal !== null && change.spec !== undefined) return refusal;
     const from = projectOfSpec(schedule.spec);
     const to = projectOfSpec(change.spec ?? schedule.spec);
@@ -131,19 +131,25 @@ export const setSchedule = defineLogCommand({
   },
 });
 
-/** Planning and firing raise the index of a schedule, but leave the settings as the caller has read them. */
+/**
+ * Returns whether the caller has read the current settings. Planning and firing raise the index of a schedule, but do
+ * not change them.
+ */
 function isReadSinceLastEdit(state: ClusterState, { revision, index }: Schedule, ifIndex: number | undefined): boolean {
   if (ifIndex === undefined || !clusterHas(state, 'scheduleIndexOutlastsFirings')) return false;
   return revision <= ifIndex && ifIndex <= index;
 }
 
-/** An owner whose token is valid stays, unless the caller replaces the job or asks for a takeover by changing nothing. */
+/**
+ * Returns whether the caller becomes the owner of a schedule. An owner with a valid token stays, unless the caller
+ * replaces the job or asks for a takeover by changing nothing.
+ */
 function takesOver({ state, now }: ChangeSet, { owner }: Schedule, change: Partial<ScheduleSettings>): boolean {
   if (!clusterHas(state, 'keptJobLimits') || change.spec !== undefined || Object.keys(change).length === 0) return true;
   return isRefusal(identify(state, owner, now.at));
 }
 
-/** A spec with another project moves the schedule there. */
+/** Stores a changed schedule. A spec with another project moves the schedule to that project. */
 function replaceSchedule(changes: ChangeSet, before: Schedule, after: Schedule): CommandResult {
   const malformed = refuseMalformedProject(changes.state, after.spec);
   if (malformed !== null) return malformed;
@@ -179,31 +185,33 @@ export function findSchedule({ schedules }: ClusterState, name: ScopedName): Sch
   return schedules.find(name) ?? refuse('unknownSchedule', `there is no schedule ${name.name}`);
 }
 
-/** What `Relations.scheduledBy` knows its jobs by. */
+/** Returns the key under which `Relations.scheduledBy` finds the jobs of a schedule. */
 export function jobsKeyOf(state: ClusterState, schedule: Schedule): string {
   return scopedNameKey(nameAtLevel(state, nameOfSchedule(schedule)));
 }
 
-/** The number of its jobs that are not final. */
+/** Returns the number of a schedule's jobs that are not final. */
 export function countUnfinished(state: ClusterState, schedule: Schedule): number {
   return state.relations.scheduledBy(jobsKeyOf(state, schedule)).size;
 }
 
-/** The edge has validated the spec. A malformed project in the log must not become part of a key. */
+/**
+ * Refuses a malformed project. The API validates specs, but a malformed one in the log must not become part of a key.
+ */
 function refuseMalformedProject(state: ClusterState, { project }: JobSpec): Refusal | null {
   const isValid = !clusterHas(state, 'namesPerProject') || project === undefined || isName(project);
   return isValid ? null : refuse('invalidRequest', 'the spec is malformed');
 }
 
-/** The schedule with the limits of the token that has set its spec. */
+/** Returns the schedule with the limits of the token that has set its spec. */
 function withLimits(state: ClusterState, schedule: Schedule, limits: JobLimits | undefined): Schedule {
   const { limits: _, ...rest } = schedule;
   return limits === undefined || !clusterHas(state, 'keptJobLimits') ? rest : { ...rest, limits };
 }
 
 /**
- * Gives the schedules of lower levels the limits of their owners, also of expired ones. Those of a revoked token are
- * unknown, so its schedules get the limits that every limited token has by default.
+ * Gives the schedules from lower levels the limits of their owners, even if an owner's token has expired. The limits of
+ * a revoked token are unknown, so its schedules get those that every limited token has by default.
  */
 export function noteLimitsOfSchedules(changes: ChangeSet): void {
   const { state } = changes;

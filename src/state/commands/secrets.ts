@@ -10,7 +10,7 @@ import { clusterHas } from '../tables/cluster-level.ts';
 import { refuseChange } from '../tables/secrets.ts';
 import { defineLogCommand } from './definition.ts';
 
-/** In base64, which is longer than the value. */
+/** Checks an encrypted value. It is in base64, which is longer than the value itself. */
 export const isSealed = textOf(2 * LIMITS.secretBytes);
 
 /** Creates a secret, or replaces the value of the one with the same name. */
@@ -19,7 +19,7 @@ export const setSecret = defineLogCommand({
   fields: {
     project: isKeyPart,
     name: isKeyPart,
-    /** Its value, encrypted by the node that received it. */
+    /** The value of the secret, encrypted by the node that received it. */
     sealed: isSealed,
   },
   scope: 'secrets:write',
@@ -43,7 +43,7 @@ export const setSecret = defineLogCommand({
   },
 });
 
-/** Jobs that run keep the value; jobs that name the secret and have not started fail. */
+/** Deletes a secret. Running jobs keep its value, and jobs that name it and have not started fail. */
 export const deleteSecret = defineLogCommand({
   kind: 'deleteSecret',
   fields: { project: isKeyPart, name: isKeyPart },

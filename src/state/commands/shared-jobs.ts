@@ -11,10 +11,9 @@ import type { ClusterState } from '../tables/state.ts';
 import { defineLogCommand } from './definition.ts';
 
 /**
- * Equal work is done once: while a job is not final, further submissions with its share key return the same job and wait
- * for it. When no submission waits for it any longer, the job is cancelled.
- *
- * @returns null: there is no such job, or it is being cancelled
+ * Joins the unfinished job with this share key, so that equal work is done once. Further submissions with the key
+ * return the same job and wait for it. When no submission waits for the job any longer, it is cancelled.
+ * @returns null if there is no such job, or if it is being cancelled
  */
 export function joinShared(changes: ChangeSet, key: string | undefined): CommandResult | null {
   const id = key === undefined ? undefined : changes.state.shared.get(key);
@@ -62,7 +61,7 @@ function changeWaiters(changes: ChangeSet, id: JobId, change: 'add' | 'remove', 
   return DONE;
 }
 
-/** A job waits only for its own children. */
+/** Refuses a job that wants to wait for anything but its own children. */
 function permitWaiter(state: ClusterState, caller: JobCaller, { job }: { readonly job: JobId }): Refusal | null {
   const { parent = caller.job.id } = state.jobs.get(job)?.plan ?? {};
   return caller.access !== undefined && parent === caller.job.id ? null : NOT_OWN;
@@ -72,7 +71,7 @@ function isBeingCancelled(job: UnfinishedJob): boolean {
   return 'cancel' in job && job.cancel !== null;
 }
 
-/** The result of the first of two equal submissions; null: it is no longer known. */
+/** Returns the result of the first of two equal submissions, or null if it is no longer known. */
 export function repeatedShare({ jobs, shared }: ClusterState, key: string, id: JobId): CommandResult | null {
   if (jobs.has(id)) return { ok: true, job: id };
   const joined = shared.get(key);

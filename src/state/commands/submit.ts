@@ -50,20 +50,20 @@ export const submit = defineLogCommand({
     id: isNewJobId,
     spec: isSpec,
     /**
-     * The runner that the proposer chose. Used if the job still fits and no queued job comes first; otherwise it is
-     * queued.
+     * The runner that the proposer chose. It is used if the job still fits there and no queued job comes first.
+     * Otherwise the job is queued.
      */
     placement: orNull(isPlacement),
     idempotency: orNull(isIdempotency),
-    /** The key of `idempotency` belongs to the group of the job. Absent: to the proposer. */
+    /** With `group`, the key of `idempotency` belongs to the job's group. By default it belongs to the proposer. */
     keyScope: optional(oneOf('group')),
     /** Replaces `idempotency` for a line of a batch that is sent under one key. */
     batch: optional(isBatchKey),
-    /** How those jobs ended that it depends on and that are final. */
+    /** The outcomes of the job's dependencies that are already final. */
     outcomes: optional(listOf(LIMITS.dependencies, isKnownOutcome)),
     /** Names equal work: if an unfinished job was submitted under the same key, the proposer gets that job. */
     shareKey: optional(isId),
-    /** As in `Job`. */
+    /** See `Job.traceparent`. */
     traceparent: optional(isTraceparent),
   },
   featuresOfFields: ({ spec, keyScope, traceparent }) => [
@@ -92,7 +92,7 @@ export const submit = defineLogCommand({
 });
 export type SubmitCommand = CommandOf<typeof submit>;
 
-/** What a job records of where it came from. */
+/** The fields in which a job records where it came from. */
 type Origin = Pick<Job, 'schedule' | 'fromOtherProject' | 'limits'>;
 
 /**
@@ -202,7 +202,10 @@ function limitSubmission(state: ClusterState, command: SubmitCommand, caller: Ca
   return { ...limited, spec, ...(isMarked && { fromOtherProject: true }) };
 }
 
-/** A job under a key of its group continues the work of the group's creator, as the jobs of a pipeline do. */
+/**
+ * Returns the rights of the group's creator for a job that is submitted under a key of its group. Such a job continues
+ * the creator's work, as the jobs of a pipeline do.
+ */
 function findGroupAuthor(state: ClusterState, { keyScope, spec: { group } }: SubmitCommand): Author | undefined {
   if (keyScope === undefined || group === undefined) return undefined;
   const author = state.groups.get(group)?.rights;
@@ -211,14 +214,20 @@ function findGroupAuthor(state: ClusterState, { keyScope, spec: { group } }: Sub
   return { ...author, job: { ...author.job, secrets } };
 }
 
-/** The jobs of a pipeline are nested below the job that started it, so that pipelines cannot start each other forever. */
+/**
+ * Returns the depth of a job. The jobs of a pipeline are nested below the job that started it, so that pipelines cannot
+ * start each other forever.
+ */
 function depthInPipeline(state: ClusterState, command: SubmitCommand, ownDepth: number): number | Refusal {
   const depth = Math.max(ownDepth, (findGroupAuthor(state, command)?.job?.depth ?? -1) + 1);
   if (depth <= LIMITS.childDepth) return depth;
   return refuse('childLimit', `group: jobs start pipelines at most ${LIMITS.childDepth} deep (childDepth)`, 'group');
 }
 
-/** Pipelines submit under the keys of their group. A client that imitates these signs only restricts its job. */
+/**
+ * Returns whether a job belongs to a CI run, as those of pipelines do, which submit under the keys of their group. A
+ * client that imitates these signs only restricts its own job.
+ */
 function isInCi(state: ClusterState, { spec, keyScope }: SubmitCommand, by: Caller): boolean {
   if (keyScope === 'group' || (by.kind === 'job' && by.job.inCi === true)) return true;
   return hooksOf(state).some((layer) => layer.isCiJob?.(spec) === true);

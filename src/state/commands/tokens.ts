@@ -63,9 +63,9 @@ export const createToken = defineLogCommand({
     name: isName,
     /** SHA-256 of the secret part, hex. */
     hash: isId,
-    /** In the whole cluster. */
+    /** The scopes that the token has in the whole cluster. */
     scopes: listOf(SCOPES.length, oneOf(...SCOPES)),
-    /** In some projects. Absent: none. */
+    /** The rights that the token has only in some projects, if any. */
     grants: optional(listOf(LIMITS.grants, isGrant)),
     expiresAt: orNull(isTime),
     runners: optional(isRunnerTerms),
@@ -126,14 +126,14 @@ export const createToken = defineLogCommand({
 });
 export type CreateTokenCommand = CommandOf<typeof createToken>;
 
-/** The identity provider that the name of a token begins with. */
+/** Returns the identity provider that the name of a token begins with, or null if there is none. */
 function findProviderInName({ identityProviders }: ClusterState, name: string): string | null {
   const end = name.indexOf(':');
   const provider = name.slice(0, Math.max(end, 0));
   return identityProviders.has(provider) ? provider : null;
 }
 
-/** As for a token with which nodes join. */
+/** Returns whether the caller may create tokens for runners or workers. This needs the same scope as a join token. */
 function mayAddRunners(caller: Caller): boolean {
   return caller.kind === 'system' || (caller.kind !== 'job' && allows(caller.scopes, 'cluster:write'));
 }
@@ -143,7 +143,7 @@ export const revokeToken = defineLogCommand({
   kind: 'revokeToken',
   fields: {
     id: isTokenId,
-    /** Also the tokens that were created with it, directly or not. Absent: only this one. */
+    /** With `revoke`, the tokens that were created with this one, directly or indirectly, are revoked too. */
     created: optional(oneOf('revoke')),
   },
   featuresOfFields: ({ created }) => [created !== undefined && 'tokenCreators'],
@@ -185,9 +185,9 @@ export const rotateToken = defineLogCommand({
     newId: isTokenId,
     /** SHA-256 of the secret part of the new token, hex. */
     hash: isId,
-    /** Of the new token. Absent: that of the old one. */
+    /** The expiry of the new token. By default it is that of the old one. */
     expiresAt: optional(isTime),
-    /** How long the old token stays valid. Absent: it is revoked. */
+    /** How long the old token stays valid. By default it is revoked at once. */
     graceMs: optional(positiveUpTo(LIMITS.tokenGraceMaxMs)),
   },
   feature: 'tokenRotation',
@@ -230,7 +230,10 @@ export const rotateToken = defineLogCommand({
 });
 export type RotateTokenCommand = CommandOf<typeof rotateToken>;
 
-/** The caller receives the new token, so it must be able to create it. */
+/**
+ * Returns why the caller may not rotate a token, or null. The caller receives the new token, so it must be allowed to
+ * create it.
+ */
 function refuseRotation(
   { state, now }: ChangeSet,
   caller: Caller,
@@ -252,15 +255,18 @@ function refuseRotation(
   );
 }
 
-/** The caller, so that revoking what it created includes the new token, unless that would make the token its own creator. */
+/**
+ * Returns the creator of the new token. This is the caller, so that revoking what the caller created includes the new
+ * token, unless the token would thereby become its own creator.
+ */
 function chooseCreator(state: ClusterState, caller: Caller, old: TokenRecord): TokenId | undefined {
   const own = caller.kind === 'token' ? caller.token : null;
   return own === null || withCreated(state, [old.id], null).has(own) ? old.createdWith : own;
 }
 
 /**
- * Creates a token with all rights for a person who can read the data folder of a member, after all others were lost. Its
- * node has checked that.
+ * Creates a token with all rights after all others were lost. The proposing node has checked that the requester can
+ * read its data folder.
  */
 export const recoverToken = defineLogCommand({
   kind: 'recoverToken',

@@ -26,15 +26,18 @@ import { putRegistration } from './runners.ts';
 
 /** A worker is admitted once, which gives it a credential, and registers whenever it connects. */
 
-/** From a member that has checked the token of a pool: stores the credential of one worker. It may be repeated. */
+/**
+ * Stores the credential of one worker. A member proposes this after it has checked the token of a pool, and may repeat
+ * it.
+ */
 export const admitWorker = defineLogCommand({
   kind: 'admitWorker',
   fields: {
     token: isTokenId,
-    /** Of the worker's own token. Its id follows from this. */
+    /** The hash of the worker's own token, from which the worker's id is derived. */
     hash: isId,
     name: isName,
-    /** Those of its machine, by which that is recognised if the cluster manages the pool. */
+    /** The addresses of the worker's machine, by which the machine is recognised if the cluster manages the pool. */
     addresses: optional(listOf(LIMITS.machineAddresses, isName)),
   },
   feature: 'workers',
@@ -74,9 +77,9 @@ export const admitWorker = defineLogCommand({
       return refuse('tooManyRequests', `the cluster has ${LIMITS.workers} workers (workers)`);
     }
     const isManaged = state.pools.has(pool);
-    const matching = isManaged ? machinesOf(state, pool).filter((one) => hostsWorker(one, command)) : [];
+    const matching = isManaged ? machinesOf(state, pool).filter((candidate) => hostsWorker(candidate, command)) : [];
     const machine = matching.find(awaitsWorker);
-    // Its jobs would end with that machine, which would count as idle.
+    // The jobs of a further worker would end with that machine, which would count as idle.
     if (machine === undefined && matching[0] !== undefined)
       return refuse(
         'wrongState',
@@ -96,12 +99,15 @@ export const admitWorker = defineLogCommand({
   },
 });
 
-/** From a member that has checked the token of a machine: stores the credential of its only worker. It may be repeated. */
+/**
+ * Stores the credential of a machine's only worker. A member proposes this after it has checked the token of the
+ * machine, and may repeat it.
+ */
 export const admitMachine = defineLogCommand({
   kind: 'admitMachine',
   fields: {
     machine: isId,
-    /** As in `admitWorker`. */
+    /** The hash of the worker's own token, from which the worker's id is derived. */
     hash: isId,
     name: isName,
   },
@@ -139,7 +145,10 @@ export const admitMachine = defineLogCommand({
   },
 });
 
-/** From a member to which a worker has connected from a new place. Of several copies, only the first succeeds. */
+/**
+ * Records that a worker has connected to a member from a new place. If there are several copies of the worker, only the
+ * first succeeds.
+ */
 export const moveWorker = defineLogCommand({
   kind: 'moveWorker',
   fields: {
@@ -163,12 +172,13 @@ export const moveWorker = defineLogCommand({
   },
 });
 
-/** Ten years. An end beyond the range of dates could not be shown. */
+/** The longest remaining time of a worker, ten years. An end beyond the range of dates could not be shown. */
 const LONGEST_MS = 10 * 365 * 24 * 60 * 60 * 1000;
 
 /**
- * From the member that has the session of a worker and has checked its credential. All values are the worker's own
- * claims, which `apply` checks. A worker stops taking jobs with `stopRunner`, and ends with `leaveRunner`.
+ * Registers a worker as a runner. The member that has the worker's session proposes this after it has checked the
+ * credential. All values are the worker's own claims, which `apply` checks. A worker stops accepting jobs with
+ * `stopRunner`, and ends with `leaveRunner`.
  */
 export const registerWorker = defineLogCommand({
   kind: 'registerWorker',
@@ -176,15 +186,20 @@ export const registerWorker = defineLogCommand({
     runner: isNodeId,
     incarnation: isIncarnation,
     total: isResources,
-    /** `pool` and `runner.id` are added. Other values for them are refused. */
+    /** The worker's labels. `pool` and `runner.id` are added, and other values for these two are refused. */
     labels: isLabels,
-    /** As in `registerRunner`. */
+    /** The jobs whose attempts ended at an earlier incarnation, as in `registerRunner`. */
     ended: optional(listOf(LIMITS.runnerAttempts, isAnyJobId)),
-    /** The silence after which its jobs have stopped. Absent: as the leader is configured. */
+    /** The silence after which the worker's jobs have stopped. By default the leader's configuration decides. */
     lostAfterMs: optional(isPositive),
-    /** The time until its machine ends. It is relative because the worker's clock may be wrong. Absent: not known. */
+    /**
+     * The time until the worker's machine ends, if it is known. It is relative because the worker's clock may be wrong.
+     */
     remainingMs: optional(isCount),
-    /** The further attempts after which it ends. Registering again never raises what is left. Absent: no limit. */
+    /**
+     * The number of further attempts after which the worker ends, if there is a limit. Registering again never raises
+     * what is left.
+     */
     maxJobs: optional(isPositive),
   },
   feature: 'workers',
@@ -244,7 +259,7 @@ interface WorkerOffer {
   readonly lostAfterMs?: number;
 }
 
-/** Refuses what no machine has. Such values would distort all shares, or fill the memory of the members. */
+/** Refuses amounts that no machine has. Such values would distort all shares, or fill the memory of the members. */
 function refuseOffer({ total, labels, lostAfterMs = 0 }: WorkerOffer): Refusal | null {
   const custom = Object.entries(total.custom);
   const amounts = [

@@ -47,8 +47,8 @@ const CORE_CONTENT: ContentRules<CoreRecords> = {
 };
 
 /**
- * The blobs and trees that a record of the state refers to. `walkContent` finds all blobs below them.
- * @throws as `throwWithoutLayer`
+ * Returns the blobs and trees that a record of the state refers to. `walkContent` finds all blobs below them.
+ * @throws Rejection `wrongVersion` if this program lacks the layer of the table
  */
 export function contentOf<Table extends StateTable>(
   layers: readonly LayerHooks[],

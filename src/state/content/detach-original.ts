@@ -5,30 +5,34 @@ import { bucketOf } from '../cluster/bucket.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { hooksOf, type RestoreReport } from '../tables/layer-hooks.ts';
 
-/** What waits for the operator, by name. */
+/** What a restore has stopped, and what now waits for the operator. */
 export interface Detached {
   readonly pools: readonly string[];
   readonly ofLayers: readonly RestoreReport[];
-  /** That of the schedule for backups. Null: none waits. */
+  /** The target of the backup schedule that waits, or null if none does. */
   readonly backupTarget: string | null;
-  /** The address of the original's bucket, which the restored cluster never uses. Null: the original had none. */
+  /**
+   * The address of the original's bucket, which the restored cluster never uses. It is null if the original had none.
+   */
   readonly bucket: string | null;
 }
 
+/** How a restored cluster relates to the original from which its backup was made. */
 export interface Succession {
-  /** That of the restored cluster. */
+  /** The id of the restored cluster. */
   readonly clusterId: string;
-  /** `gone`: the operator has said that the restored cluster replaces it. */
+  /** `gone` means that the operator has declared the restored cluster to replace the original. */
   readonly original: 'mayRun' | 'gone';
-  /** `forget`: the restored cluster cannot decrypt them. */
+  /** `forget` means that the restored cluster cannot decrypt the secrets. */
   readonly secrets: 'keep' | 'forget';
-  /** That of the restored cluster. */
+  /** The bucket of the restored cluster, if it has one. */
   readonly bucket: BucketRecord | null;
 }
 
 /**
- * Stops all by which a restored cluster would act in other systems in place of an original that may still run, and what
- * cannot continue without its secrets. Only a restore may call it, because the changes do not pass through the log.
+ * Stops everything by which a restored cluster would act in other systems in place of an original that may still run.
+ * Also stops what cannot continue without the original's secrets. Only a restore may call this, because the changes do
+ * not pass through the log.
  */
 export function detachOriginal(changes: ChangeSet, { clusterId, original, secrets, bucket }: Succession): Detached {
   const { backupSchedules } = changes.state;
@@ -45,8 +49,9 @@ export function detachOriginal(changes: ChangeSet, { clusterId, original, secret
 }
 
 /**
- * The journal of a backup is outdated, so a collector that followed it would delete objects that the original uses. This
- * holds also if the original is gone: one of its data folders may still be recovered.
+ * Replaces the original's bucket and drops its journal. The journal in a backup is outdated, so a collector that
+ * followed it would delete objects that the original uses. This holds even if the original is gone, because one of its
+ * data folders may still be recovered.
  */
 function replaceBucket(changes: ChangeSet, next: BucketRecord | null): string | null {
   const { buckets, bucketSegments } = changes.state;
@@ -58,7 +63,7 @@ function replaceBucket(changes: ChangeSet, next: BucketRecord | null): string | 
 
 function holdPools(changes: ChangeSet): readonly string[] {
   const { pools } = changes.state;
-  // The fork of the cluster removes those that are being deleted, without asking their engines.
+  // The fork of the cluster removes the pools that are being deleted, without asking their engines.
   const kept = [...pools.values()].filter(({ state }) => state !== 'deleting');
   for (const pool of kept) changes.put(pools, pool.name, { ...pool, state: 'paused', manager: null, isHeld: true });
   return kept.map(({ name }) => name);

@@ -18,7 +18,7 @@ export interface Dropped {
   /** The number of names in each space, such as `image` and `cache`. */
   readonly names: Readonly<Record<string, number>>;
   readonly endedJobs: number;
-  /** As `PROJECT/NAME`. */
+  /** The schedules that were paused, each as `PROJECT/NAME`. */
   readonly pausedSchedules: readonly string[];
   readonly ofLayers: readonly RestoreReport[];
 }
@@ -32,8 +32,8 @@ export interface DropDependencies {
 const LOST_INPUTS = 'its inputs were not in the restored backup';
 
 /**
- * Removes from the tables in memory what refers to lost content, and ends the work that needs it. Records of what has
- * happened stay. Only a restore may call it, because the changes do not pass through the log.
+ * Removes the records in memory that refer to lost content, and ends the work that needs it. Records of what has
+ * happened stay. Only a restore may call this, because the changes do not pass through the log.
  */
 export async function dropLost(changes: ChangeSet, { lost, lacksOutputs }: DropDependencies): Promise<Dropped> {
   const { state, now } = changes;
@@ -73,7 +73,10 @@ export async function lostIn<Name extends StateTable, Key extends string>(
   return found;
 }
 
-/** An index names only its manifests, and cannot be pulled once a layer of one of them is lost. */
+/**
+ * Adds the image indexes that list a lost manifest. An index names only its manifests, but cannot be pulled once a
+ * layer of one of them is lost.
+ */
 function withIndexes(all: ReadonlyMap<string, ContentName>, lost: Map<string, ContentName>): Map<string, ContentName> {
   const indexes = [...all].filter(([, name]) => name.space === IMAGE_SPACE && isIndex(name));
   for (let before = 0; before !== lost.size;) {
@@ -90,7 +93,7 @@ async function endJobs(changes: ChangeSet, { lost, lacksOutputs }: DropDependenc
   const { state, now } = changes;
   const lacksInputs = async ({ spec }: Job): Promise<boolean> => {
     for (const { job } of spec.inputs?.outputsOf ?? []) {
-      // A job that is still to run may produce them again.
+      // A job that is still to run may produce its outputs again.
       if (!state.jobs.has(job) && (await lacksOutputs(job))) return true;
     }
     return await lost.hasAny(inputsOf(spec));

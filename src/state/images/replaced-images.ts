@@ -9,7 +9,10 @@ import type { NameTable } from '../tables/name-table.ts';
 
 type Image = Pick<ContentName, 'project' | 'name' | 'digest' | 'parts' | 'attributes'>;
 
-/** The manifest for which a name of the registry stands, or another manifest of the same repository. */
+/**
+ * Returns the manifest for which a name of the registry stands or, with `digest`, another manifest of the same
+ * repository.
+ */
 export function manifestOf(names: NameTable, image: Image, digest = image.digest): ContentName | undefined {
   const { manifests } = prefixesOf({ path: pathOfImage(image.name) });
   return names.in(IMAGE_SPACE, image.project).get(manifests + digest);
@@ -19,13 +22,13 @@ export function linksOf(names: NameTable, { project, name }: Image): RepositoryL
   return names.images.of(project, pathOfImage(name));
 }
 
-/** The manifest to which this one refers, for example as its signature, if the repository has it. */
+/** Returns the manifest to which this one refers, for example as its signature, if the repository has it. */
 export function subjectOf(names: NameTable, manifest: ContentName): ContentName | undefined {
   const subject = manifest.attributes['subject'];
   return subject === undefined ? undefined : manifestOf(names, manifest, subject);
 }
 
-/** The replaced manifests that a push of this tag or manifest makes lasting, besides its own. */
+/** Returns the replaced manifests that a push of this tag or manifest makes lasting again, besides the pushed one. */
 export function restoredWith(names: NameTable, image: Image): readonly ContentName[] {
   const restored: ContentName[] = [];
   // The loop also visits the digests that it adds.
@@ -39,7 +42,7 @@ export function restoredWith(names: NameTable, image: Image): readonly ContentNa
   return restored;
 }
 
-/** To be called after tags or manifests were pushed, also if they existed already. */
+/** Updates the marks of manifests. Call this after tags or manifests were pushed, even if they existed already. */
 export function notePushedImages(changes: ChangeSet, pushed: readonly Image[]): void {
   const { state, now } = changes;
   for (const image of pushed) {
@@ -57,7 +60,11 @@ export function notePushedImages(changes: ChangeSet, pushed: readonly Image[]): 
   }
 }
 
-/** To be called after tags were moved or deleted, or manifests were deleted. @param former these names as they were */
+/**
+ * Marks the manifests that nothing holds any more. Call this after tags were moved or deleted, or manifests were
+ * deleted.
+ * @param former these names as they were before the change
+ */
 export function noteRemovedImages(changes: ChangeSet, former: readonly ContentName[]): void {
   const { names } = changes.state;
   for (const image of former) {
@@ -67,8 +74,8 @@ export function noteRemovedImages(changes: ChangeSet, former: readonly ContentNa
 }
 
 /**
- * To be called before a job of an unprotected ref sets these names. Such a job may not delete the images of others, which
- * it otherwise could do by giving a tag to one that has none, and moving that tag.
+ * Pins the unheld manifests that these names refer to. Call this before a job of an unprotected ref sets the names.
+ * Such a job could otherwise delete the images of others, by tagging one that has no tag and then moving that tag.
  */
 export function pinImages(changes: ChangeSet, images: readonly Image[]): void {
   const { names } = changes.state;
@@ -81,7 +88,10 @@ export function pinImages(changes: ChangeSet, images: readonly Image[]): void {
   }
 }
 
-/** An image counts as used until it is replaced, so the previous image of a tag is the last to give way. */
+/**
+ * Marks unheld manifests as replaced. An image counts as used until it is replaced, so the previous image of a tag is
+ * the last to give way.
+ */
 function markReplaced(changes: ChangeSet, inRepositoryOf: Image, first: readonly string[]): void {
   const { state, now } = changes;
   // The loop also visits the digests that it adds.
@@ -100,7 +110,7 @@ function restore(changes: ChangeSet, { replaced: _, ...manifest }: ContentName):
   changes.put(changes.state.names, nameKey(manifest), { ...manifest, usedAt });
 }
 
-/** Whether a manifest has neither a mark nor anything that holds it. */
+/** Returns whether a manifest has neither a mark nor anything that holds it. */
 function isUnheld(names: NameTable, manifest: ContentName): boolean {
   if (manifest.replaced === true || manifest.pinned === true) return false;
   const { tags, lastingIndexes } = linksOf(names, manifest);
@@ -109,7 +119,7 @@ function isUnheld(names: NameTable, manifest: ContentName): boolean {
   return subject === undefined || subject.replaced === true;
 }
 
-/** The digests of the manifests that this one lists or is the subject of, in the same order at every member. */
+/** Returns the digests of the manifests that this one lists or is the subject of, in the same order at every member. */
 function heldBy(names: NameTable, manifest: Image): readonly string[] {
   const referrers = Array.from(linksOf(names, manifest).referrers.of(manifest.digest), (name) =>
     name.slice(name.indexOf('@') + 1),

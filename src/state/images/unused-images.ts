@@ -1,4 +1,5 @@
-// Which images the cluster may delete on its own: replaced ones when space runs out, and expired ones.
+// This file finds the images that the cluster may delete on its own: replaced ones when space runs out, and expired
+// ones.
 import type { Timestamp } from '../../base/time.ts';
 import { type ContentName, IMAGE_SPACE } from '../../content/content-name.ts';
 import { manifestDeletion } from '../../content/images/manifest-links.ts';
@@ -9,7 +10,7 @@ import { linksOf, subjectOf } from './replaced-images.ts';
 
 type ImageState = Pick<ClusterState, 'names' | 'projects' | 'cluster'>;
 
-/** `expired`: it was not used for the time that its project has set. */
+/** Why an image may be deleted. `expired` means that it was not used for the time that its project has set. */
 export type UnusedReason = 'replaced' | 'expired';
 
 /** A manifest with its tags and with the manifests that only it needs. */
@@ -25,11 +26,14 @@ export interface ImageExpiry {
   readonly project: string;
 }
 
-/** Each recorded use costs a write to the log, so it is recorded once in this time, or in this part of the TTL. */
+/**
+ * Each recorded use costs a write to the log, so uses are recorded at most once in this time, or in this fraction of
+ * the TTL if that is shorter.
+ */
 const RECORDED_EVERY_MS = 60 * 60 * 1000;
 const RECORDED_EVERY_PART = 0.1;
 
-/** The setting of the project, or else of the nearest project above it. Null: its images do not expire. */
+/** Returns the expiry that the project or the nearest project above it has set, or null if its images do not expire. */
 export function imageExpiryOf({ projects }: Pick<ClusterState, 'projects'>, project: string): ImageExpiry | null {
   for (let name: string | null = project; name !== null; name = projectAbove(name)) {
     const ttlMs = projects.get(name)?.imageTtlMs;
@@ -38,12 +42,15 @@ export function imageExpiryOf({ projects }: Pick<ClusterState, 'projects'>, proj
   return null;
 }
 
-/** For how long after a recorded use of an image of the project no further use is recorded. */
+/** Returns for how long after a recorded use of one of the project's images no further use is recorded. */
 export function unrecordedMs(state: Pick<ClusterState, 'projects'>, project: string): number {
   return Math.min(RECORDED_EVERY_MS, (imageExpiryOf(state, project)?.ttlMs ?? Infinity) * RECORDED_EVERY_PART);
 }
 
-/** Null if the reason does not apply, or if the manifest can go only together with an index or with its subject. */
+/**
+ * Returns the image that can be deleted with this manifest. Returns null if the reason does not apply, or if the
+ * manifest can be deleted only together with an index or with its subject.
+ */
 export function findUnusedImage(
   state: ImageState,
   manifest: ContentName,
@@ -58,7 +65,7 @@ export function findUnusedImage(
   if (deletion.kind !== 'possible') return null;
   // A manifest that only a replaced index lists may have been pushed again by its digest.
   const names = reason === 'replaced' ? deletion.names.filter(({ replaced }) => replaced === true) : deletion.names;
-  const usedAt = names.reduce((latest, one) => Math.max(latest, one.usedAt), 0);
+  const usedAt = names.reduce((latest, part) => Math.max(latest, part.usedAt), 0);
   return reason === 'replaced' || hasExpired(state, { project, usedAt }, now) ? { names, usedAt } : null;
 }
 

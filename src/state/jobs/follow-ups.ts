@@ -7,7 +7,10 @@ import type { ChangeSet } from '../tables/change-set.ts';
 import { loseWithRunner, staleAttempts } from './lost-attempts.ts';
 import type { FollowUpRecord } from '../tables/records.ts';
 
-/** Jobs that one entry processes, so that none takes long. The leader proposes the next entry at once. */
+/**
+ * The number of jobs that the follow-ups of one entry process, so that no entry takes long. The leader proposes the
+ * next entry at once.
+ */
 export const FOLLOW_UPS_PER_ENTRY = 1000;
 /** A job that waits for others costs one unit for each this many of them. */
 const DEPENDENCIES_PER_FOLLOW_UP = 16;
@@ -19,7 +22,7 @@ export function carryOutFollowUps(changes: ChangeSet): void {
   for (let first = followUpOrder.first(); first !== null && left > 0; first = followUpOrder.first()) {
     const record = followUps.get(first.key);
     if (record === undefined) return;
-    const { part, cost } = take(changes, record, left);
+    const { part, cost } = nextPart(changes, record, left);
     left -= Math.max(1, cost);
     if (part.length === 0) changes.removeFollowUp(first.key);
     else carryOut(changes, record, part);
@@ -63,8 +66,8 @@ function carryOut(changes: ChangeSet, record: FollowUpRecord, part: readonly Job
   }
 }
 
-/** The next jobs of a follow-up; none: it is done. */
-function take(
+/** Returns the next jobs of a follow-up, and what they cost. The follow-up is done if there are none. */
+function nextPart(
   changes: ChangeSet,
   record: FollowUpRecord,
   costMax: number,
@@ -80,13 +83,19 @@ function take(
   return { part, cost };
 }
 
-/** A member that was retried after its group was cancelled is not cancelled, nor are those after it. */
+/**
+ * Returns whether a follow-up applies to a job. A member that was retried after its group was cancelled is not
+ * cancelled, nor are the members after it.
+ */
 function isAffected({ state }: ChangeSet, record: FollowUpRecord, { sequence }: UnfinishedJob): boolean {
   if (record.kind !== 'members') return true;
   return sequence <= (state.groups.get(record.group)?.cancelled?.through ?? Infinity);
 }
 
-/** One dependency less costs one unit, unless the job is written or the wait is over: then all that are left count. */
+/**
+ * Returns what a job costs in a follow-up. Meeting one dependency costs one unit, unless the job's record is written or
+ * its wait ends. In those cases all remaining dependencies count.
+ */
 function costOf(record: FollowUpRecord, job: UnfinishedJob | undefined): number {
   if (job === undefined || !isUnmet(job)) return 1;
   const isStep = record.kind === 'dependents' && !isRecordedCount(job.missing.length - 1);

@@ -19,13 +19,13 @@ export type Idempotency = Checked<typeof isIdempotency>;
 /** The client that a key belongs to. Several tokens can have the same name, and then the same `id`. */
 export interface KeyOwner {
   readonly id: string;
-  /** Absent or null: it has no token in the state. */
+  /** The client's token. It is absent or null if the client has no token in the state. */
   readonly token?: TokenId | null;
 }
 
 /**
- * Returns under what a client's key is stored. Each client has keys of its own: two of them may use the same one. A key
- * that a lower level stored under the name of a token stays there until it expires.
+ * Returns the table key under which a client's idempotency key is stored. Each client has its own keys, so two clients
+ * may use the same one. A key that a lower level stored under the name of a token stays there until it expires.
  */
 export function idempotencyKey(state: ClusterState, { id, token }: KeyOwner, key: string): string {
   const byName = `${id}\0${key}`;
@@ -40,7 +40,7 @@ export function idempotencyKey(state: ClusterState, { id, token }: KeyOwner, key
 /** What a request created. */
 export type Created = { readonly job: JobId } | { readonly group: GroupId };
 
-/** The result of a request whose key is known; null: the key is new, or there is none. */
+/** Returns the result of an earlier request with this key, or null if the key is new or absent. */
 export function knownRequest(
   state: ClusterState,
   idempotency: Idempotency | null,
@@ -84,7 +84,7 @@ export function noteRequest(
   return null;
 }
 
-/** The result of the first of two equal requests; null: its key is no longer known. */
+/** Returns the result of the first of two equal requests, or null if its key is no longer known. */
 export function repeatedRequest(
   state: ClusterState,
   idempotency: Idempotency | null,
@@ -109,12 +109,18 @@ interface Submission {
   readonly keyScope?: 'group';
 }
 
-/** No principal has an id that begins with `group:`. */
+/**
+ * Returns the owner of a submission's key, which is its group or its client. The two cannot collide, because no
+ * principal has an id that begins with `group:`.
+ */
 export function chooseKeyOwner({ spec: { group }, keyScope }: Submission, by: KeyOwner): KeyOwner {
   return keyScope === 'group' && typeof group === 'string' ? { id: `group:${group}` } : by;
 }
 
-/** Must be called before the key is looked up: the answer would show to outsiders whether it is in use. */
+/**
+ * Refuses a caller that may not use the keys of a group. Call this before the key is looked up, or the answer would
+ * show outsiders whether it is in use.
+ */
 export function permitGroupKey(
   state: ClusterState,
   { spec, idempotency, keyScope }: Submission,
@@ -140,14 +146,16 @@ export const isBatchKey = shape({
 });
 export type BatchKey = Checked<typeof isBatchKey>;
 
-/** Gaps between accepted lines. With more gaps the first is closed: its lines are no longer accepted under this key. */
+/**
+ * The maximum number of gaps between accepted lines. With more, the first gap is closed, and its lines are no longer
+ * accepted under this key.
+ */
 const MAX_GAPS = 1000;
 
 /**
- * The lines of a batch that is sent under one key share a record, which holds the id from which theirs count and the
- * lines that were accepted.
- *
- * @returns the id of a line that is new; the result of a line that was accepted before
+ * Looks up a line of a batch that is sent under one key. All its lines share a record, which holds the accepted lines
+ * and the id from which their ids count.
+ * @returns the id for a new line, or the result of a line that was accepted before
  */
 export function lineUnderKey(state: ClusterState, { key, line, base }: BatchKey, by: KeyOwner): JobId | CommandResult {
   const known = state.idempotency.get(idempotencyKey(state, by, key));
@@ -180,7 +188,7 @@ export function noteLine(changes: ChangeSet, given: BatchKey, by: KeyOwner, proj
   return null;
 }
 
-/** @returns null when the key is no longer known */
+/** Returns the result of the first of two equal lines of a batch, or null if the key is no longer known. */
 export function repeatedLine(state: ClusterState, batch: BatchKey, id: JobId, by: KeyOwner): CommandResult | null {
   const known = state.idempotency.get(idempotencyKey(state, by, batch.key));
   if (known === undefined || !('batch' in known)) return null;

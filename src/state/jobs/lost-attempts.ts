@@ -8,16 +8,21 @@ import { clusterHas } from '../tables/cluster-level.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 import { storedText } from './stored-text.ts';
 
-/** Attempts that one command loses, so that no entry takes long. Later entries lose the rest. */
+/** The number of attempts that one command ends as lost, so that no entry takes long. Later entries end the rest. */
 export const LOST_PER_COMMAND = 1000;
 
-/** Of jobs whose attempts were lost together, this many are queued again at once. */
+/** The number of jobs that are queued again at once when their attempts were lost together. */
 export const LOST_AT_ONCE = 500;
-/** The others follow at this rate, so that their starts do not slow down what runs on the remaining machines. */
+/**
+ * The rate at which the other jobs follow, so that their starts do not slow down what runs on the remaining machines.
+ */
 export const LOST_PER_SECOND = 500;
 const INTERVAL_MS = 1000 / LOST_PER_SECOND;
 
-/** `afterLease`: the runner may not know yet that its attempts have ended, and run them as long as its lease lasts. */
+/**
+ * When the jobs of a removed runner are queued again. `afterLease` is for a runner that may not know yet that its
+ * attempts have ended, and may run them as long as its lease lasts.
+ */
 export type Requeue = 'afterLease' | 'atOnce';
 
 /** Ends the attempts at a lost runner, or at an earlier start of it, as lost. */
@@ -31,13 +36,13 @@ export function loseAttempts(changes: ChangeSet, runner: NodeId, reason: string)
 export function loseAllAttempts(changes: ChangeSet, runner: NodeId, reason: string, requeue: Requeue): void {
   const leaseMs = requeue === 'afterLease' ? leaseMsOf(changes.state, runner) : 0;
   for (const { id } of attemptsAt(changes.state, runner)) {
-    // To lose an attempt changes its successor.
+    // The job is read again, because losing an attempt changes its successor.
     const job = changes.state.jobs.get(id);
     if (job !== undefined && isLive(job)) lose(changes, job, reason, { runnersLost: null, leaseMs });
   }
 }
 
-/** The longest time for which a runner may still run attempts without another renewal. */
+/** Returns the longest time for which a runner may still run attempts without another renewal. */
 function leaseMsOf(state: ClusterState, runner: NodeId): number {
   const record = state.runners.get(runner);
   if (record === undefined || record.state === 'lost' || !clusterHas(state, 'leasesOfRemovedRunners')) return 0;
@@ -68,13 +73,16 @@ export function releaseStaleAttempts(changes: ChangeSet, runner: NodeId): void {
 function release(changes: ChangeSet, jobs: readonly LiveJob[], reason: string): void {
   const loss = { reason, runnersLost: null, lostWith: 'leavingRunner', waitMs: 0 } as const;
   for (const { id } of jobs) {
-    // To lose an attempt changes its successor.
+    // The job is read again, because losing an attempt changes its successor.
     const job = changes.state.jobs.get(id);
     if (job !== undefined && isLive(job)) changes.putJob(job, loseJob(job, loss, changes.now));
   }
 }
 
-/** Attempts that are no longer valid at a runner, in the order of job ids, which is the same at every replica. */
+/**
+ * Returns the attempts that are no longer valid at a runner, in the order of job ids, which is the same at every
+ * replica.
+ */
 export function staleAttempts(state: ClusterState, runner: NodeId): readonly LiveJob[] {
   const record = state.runners.get(runner);
   return attemptsAt(state, runner).filter(
@@ -108,8 +116,8 @@ function lose(
 ): void {
   const { state, now } = changes;
   const { waitMs, used } = nextAtPace(state.cluster?.lostPace, now.at);
-  const lostWith =
-    runnersLost !== null ? 'runner' : clusterHas(state, 'lostWithRemovedRunner') ? 'removedRunner' : undefined;
+  const withoutRunner = clusterHas(state, 'lostWithRemovedRunner') ? 'removedRunner' : undefined;
+  const lostWith = runnersLost === null ? withoutRunner : 'runner';
   const lost = loseJob(job, { reason, runnersLost, lostWith, waitMs: leaseMs + waitMs }, now);
   const next = isFinal(lost) && lost.reason !== null ? { ...lost, reason: storedText(state, lost.reason) } : lost;
   if (state.cluster !== null && !isFinal(next)) state.cluster = { ...state.cluster, lostPace: used };
@@ -123,16 +131,19 @@ function attemptsAt({ allocations, jobs }: ClusterState, runner: NodeId): LiveJo
 }
 
 /**
- * Schedules one more lost attempt (the generic cell rate algorithm).
- * @param used up to when the pace is used up so far
- * @returns how long the job is to wait, and up to when the pace is used up with it
+ * Schedules one more lost attempt with the generic cell rate algorithm.
+ * @param used the time up to which the rate is used up so far
+ * @returns how long the job has to wait, and the time up to which the rate is used up afterwards
  */
 function nextAtPace(used: Timestamp | undefined, at: Timestamp): { waitMs: number; used: Timestamp } {
   const next = Math.max(used ?? 0, at - LOST_AT_ONCE * INTERVAL_MS) + INTERVAL_MS;
   return { waitMs: Math.max(0, next - at), used: next };
 }
 
-/** To be called before the attempt is lost, which would let the next job in. */
+/**
+ * Keeps the permits of an attempt taken for the lease of its runner. Call this before the attempt is lost, which would
+ * let the next job in.
+ */
 function leasePermits(changes: ChangeSet, { id, plan, current }: LiveJob, leaseMs: number): void {
   const { relations, leasedPermits } = changes.state;
   const semaphores = relations.keysOf(plan);

@@ -1,4 +1,7 @@
-/** Sets of whole numbers as ranges: first, last, first, last, …, ascending and never adjacent. */
+/**
+ * This file stores sets of integers as ranges in a flat array: first, last, first, last, and so on. The ranges are
+ * ascending and never adjacent.
+ */
 
 export function hasNumber(ranges: readonly number[], number: number): boolean {
   for (let i = ranges.length - 2; i >= 0; i -= 2) {
@@ -10,7 +13,7 @@ export function hasNumber(ranges: readonly number[], number: number): boolean {
   return false;
 }
 
-/** @param number must not be in the ranges */
+/** Returns the ranges with one more number, which must not be in them yet. */
 export function withNumber(ranges: readonly number[], number: number): number[] {
   const all = [...ranges];
   let at = all.length;

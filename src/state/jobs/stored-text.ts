@@ -2,8 +2,8 @@ import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /**
- * Texts that `apply` stores, each with its wording below that level. The patterns are anchored, so that they never match
- * what a user wrote inside another text.
+ * The texts that `apply` stores, each with its wording below the level of `rewordedTexts`. The patterns are anchored,
+ * so that they never match what a user wrote inside another text.
  */
 const EARLIER_WORDINGS: readonly (readonly [current: RegExp, earlier: string])[] = [
   [/^the runner process was restarted$/, 'the runner process was started anew'],

@@ -5,10 +5,10 @@ import type { Allocation } from '../tables/state.ts';
 
 type Claimant = Pick<QueuedJob, 'claim' | 'id' | 'plan' | 'sequence'>;
 
-/** The free resources of a runner, without those that are claimed by jobs that come before this one. */
+/** Returns the free resources of a runner, without those that are claimed by jobs that come before this one. */
 export function roomFor(job: Claimant, allocation: Allocation): Resources {
   const room = withoutClaims(job, allocation);
-  // Loans take more processors than there are, which does not concern a job that needs none.
+  // Loans can make the free processors negative, which must not keep out a job that needs none.
   const isUnaffected = job.plan.demand.cpuMilli === 0 && room.cpuMilli < 0 && (allocation.borrowers ?? 0) > 0;
   return isUnaffected ? { ...room, cpuMilli: 0 } : room;
 }
@@ -22,7 +22,7 @@ function withoutClaims(job: Claimant, { record, free, claims }: Allocation): Res
   return room;
 }
 
-/** What is free at a runner for jobs that come after all of its claims. */
+/** Returns what is free at a runner for jobs that come after all of its claims. */
 export function unclaimed({ free, claims }: Allocation): Resources {
   if (claims === undefined) return free;
   let room = free;
@@ -30,7 +30,10 @@ export function unclaimed({ free, claims }: Allocation): Resources {
   return room;
 }
 
-/** The same, for a job that comes before some of the claims. */
+/**
+ * Returns the room for a job that may come before some of the claims, by adding their resources to the result of
+ * `unclaimed`.
+ */
 export function roomAfterClaims(room: Resources, claims: readonly QueuedJob[], job: Claimant): Resources {
   const own = claims.find(({ id }) => id === job.id)?.claim;
   let more = room;
@@ -38,12 +41,15 @@ export function roomAfterClaims(room: Resources, claims: readonly QueuedJob[], j
   return more;
 }
 
-/** The higher priority comes first, then the older claim; a job without one comes last. */
+/** Orders jobs with claims by higher priority, then by older claim, then by submission. */
 export function compareClaims(a: Claimant, b: Claimant): number {
   return b.plan.priority - a.plan.priority || (a.claim?.at ?? 0) - (b.claim?.at ?? 0) || a.sequence - b.sequence;
 }
 
-/** @param own the claim of the job itself at the same runner, if it has one */
+/**
+ * Returns whether the claim of another job comes before this job.
+ * @param own the claim of the job itself at the same runner, if it has one
+ */
 function comesBefore(other: QueuedJob, job: Claimant, own: Claim | undefined): boolean {
   if (own === undefined) return other.plan.priority >= job.plan.priority;
   return compareClaims(other, job) < 0;

@@ -17,7 +17,10 @@ function holdingOf({ plan, current }: LiveJob): DeviceHolding {
   return { demand: plan.demand, devices: current.devices };
 }
 
-/** A successor has devices of its own from its assignment on, so handing it back never moves a device. */
+/**
+ * Returns the devices that the attempts at a runner hold. A successor has devices of its own from its assignment on, so
+ * handing it back never moves a device.
+ */
 export function holdingsAt({ jobs }: Jobs, allocation: Allocation): DeviceHolding[] {
   return [...allocation.jobs].flatMap((id) => {
     const job = jobs.get(id);
@@ -25,7 +28,7 @@ export function holdingsAt({ jobs }: Jobs, allocation: Allocation): DeviceHoldin
   });
 }
 
-/** Whether enough suitable devices are free. Only a job that requests devices pays for a look at the attempts. */
+/** Returns whether enough suitable devices are free. The attempts are examined only for a job that requests devices. */
 export function hasFreeDevices(state: Jobs, allocation: Allocation, requirements: DeviceRequirements): boolean {
   const { record } = allocation;
   return (
@@ -34,7 +37,7 @@ export function hasFreeDevices(state: Jobs, allocation: Allocation, requirements
   );
 }
 
-/** Whether enough suitable devices are free once only these attempts are left at the runner. */
+/** Returns whether enough suitable devices are free once only these attempts are left at the runner. */
 export function hasDevicesBeside(
   { record }: Allocation,
   staying: readonly LiveJob[],
@@ -46,7 +49,10 @@ export function hasDevicesBeside(
   );
 }
 
-/** The devices for the next attempt of a job. Those that a runner could not give to an earlier attempt come last. */
+/**
+ * Chooses the devices for the next attempt of a job. Devices that a runner could not give to an earlier attempt are
+ * chosen last.
+ */
 export function devicesFor(state: ClusterState, { runner }: Placement, job: Job): readonly AssignedDevice[] {
   const allocation = state.allocations.get(runner);
   if (allocation === undefined || requestedKinds(allocation.record, job.plan).length === 0) return [];

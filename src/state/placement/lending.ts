@@ -14,15 +14,16 @@ import { hasFreeDevices, NO_FREE_DEVICES } from './held-devices.ts';
 import { countingOf, findAbove, ownLimitInTheWay } from './project-limits.ts';
 
 /**
- * One rule for runners, limits and groups: a nested job does not count the processors, or the place among the running
- * jobs, of lenders that are nested less deeply than itself. So the deepest jobs can always start, and the jobs of each
- * depth together stay within what there is (docs/internals/scheduling.md#lending).
+ * Returns whether jobs lend to nested jobs in this cluster. One rule holds for runners, limits and groups: a nested job
+ * does not count the processors, or the place among the running jobs, of lenders that are nested less deeply than
+ * itself. The deepest jobs can therefore always start, and the jobs of each depth together stay within the capacity
+ * (docs/internals/scheduling.md#lending).
  */
 export function lends(state: Pick<ClusterState, 'cluster'>): boolean {
   return clusterHas(state, 'lending');
 }
 
-/** Those of these jobs that lend to a job of this depth. */
+/** Returns those of the given jobs that lend to a job of this depth. */
 export function lendersAmong({ jobs, nested }: ClusterState, ids: Iterable<JobId>, depth: number): LiveJob[] {
   const lenders: LiveJob[] = [];
   for (const id of ids) {
@@ -33,8 +34,9 @@ export function lendersAmong({ jobs, nested }: ClusterState, ids: Iterable<JobId
 }
 
 /**
- * The workers with a limit of jobs on which a job of the same project waits for this one. The limit keeps unrelated jobs
- * apart, so it does not apply to this job: all machines of a pool could otherwise be held by jobs that wait.
+ * Returns the workers with a limit of jobs on which a job of the same project waits for this one. The limit keeps
+ * unrelated jobs apart, so it does not apply to this job. All machines of a pool could otherwise be held by jobs that
+ * wait.
  */
 export function hostsOf(state: ClusterState, { parent, awaitedBy, project }: JobPlan): Allocation[] {
   if (!clusterHas(state, 'nestedJobsOnFullWorkers')) return [];
@@ -45,20 +47,23 @@ export function hostsOf(state: ClusterState, { parent, awaitedBy, project }: Job
   });
 }
 
-/** A host that holds this many attempts, with a limit that allows at least one more. */
+/**
+ * Returns the allocation of a host that holds this many attempts, with its limit of jobs raised to allow at least one
+ * more.
+ */
 export function asHost(allocation: Allocation, attempts: number): Allocation {
   const { record } = allocation;
   if (record.worker?.jobsLeft === undefined || attempts < record.worker.jobsLeft) return allocation;
   return { ...allocation, record: { ...record, worker: { ...record.worker, jobsLeft: attempts + 1 } } };
 }
 
-/** What a runner holds, or will hold after the decisions of a round. */
+/** The free resources and the number of attempts of a runner, now or after the decisions of a round. */
 export interface Room {
   readonly free: Resources;
   readonly attempts: number;
 }
 
-/** Whether a job fits on a runner with the processors of these lenders there. */
+/** Returns whether a job fits on a runner with the processors of these lenders there. */
 export function fitsWithLoan(
   { record }: Pick<Allocation, 'record'>,
   { free, attempts }: Room,
@@ -73,17 +78,23 @@ export function fitsWithLoan(
   return hasRoom({ free: { ...free, cpuMilli: Math.max(0, cpuMilli) }, attempts }, plan);
 }
 
-/** A drain waits for the lenders on its runner, so it must not keep out the jobs that they wait for. */
+/**
+ * Returns whether a runner accepts a job on loan. A drain waits for the lenders on its runner, so it must not keep out
+ * the jobs that they wait for.
+ */
 export function acceptsLoan({ record, claims }: Allocation, lenders: readonly LiveJob[], plan: JobPlan): boolean {
   // Attempts were preempted for the room that is claimed, and claims do not last long.
   if (claims !== undefined) return false;
   return accepts(record.state === 'draining' && lenders.length > 0 ? { ...record, state: 'ready' } : record, plan);
 }
 
-/** What counts against a limit. @param covers whether the limit is for such a job */
+/**
+ * Returns the part of a use that counts against a limit.
+ * @param covers whether the limit applies to a job with this plan
+ */
 export type Counted = (use: Use, covers: (plan: JobPlan) => boolean) => Use;
 
-/** Leaves out what these lenders lend. They keep their memory. */
+/** Returns a way of counting that leaves out what these lenders lend. Lenders keep their memory. */
 export function withoutLent(lenders: () => readonly LiveJob[]): Counted {
   return (use, covers) => {
     const lent = { ...NO_USE, taken: { ...ZERO } };
@@ -100,12 +111,12 @@ export function withoutLent(lenders: () => readonly LiveJob[]): Counted {
 }
 
 export interface HeldByLimit extends LimitInTheWay {
-  /** For example "the queue ci". */
+  /** The owner of the limit, for example "the queue ci". */
   readonly whose: string;
   readonly covers: (plan: JobPlan) => boolean;
 }
 
-/** The first limit of a queue or project that one more job would exceed; null: none. */
+/** Returns the first limit of a queue or project that one more job would exceed, or null if there is none. */
 export function findLimit(state: ClusterState, plan: JobPlan, counted: Counted): HeldByLimit | null {
   const { queue, project, demand } = plan;
   const settings = settingsOf(state, queue);
@@ -131,7 +142,9 @@ export function findLimit(state: ClusterState, plan: JobPlan, counted: Counted):
   );
 }
 
-/** Whether a job may be assigned there now with what jobs above this depth lend. */
+/**
+ * Returns why a job may not be assigned to a runner now with what the jobs above this depth lend, or null if it may.
+ */
 export function checkLoan(
   state: ClusterState,
   { plan }: QueuedJob,
@@ -150,7 +163,7 @@ export function checkLoan(
   return limit && refuse('conflict', `it would exceed a limit of ${limit.whose}`);
 }
 
-/** How many more jobs of this depth its group lets in with the permits of lenders. */
+/** Returns how many more jobs of this job's depth its group admits with the permits of lenders. */
 export function permitsWithLoans(state: ClusterState, job: WaitingJob): number {
   const semaphore = job.why === 'group' ? state.relations.semaphoreOf(job) : null;
   if (semaphore === null) return 0;

@@ -15,13 +15,17 @@ import { projectLimitInTheWay, countingOf } from './project-limits.ts';
 import { type Allocation, type ClusterState, isLive, settingsOf } from '../tables/state.ts';
 
 /**
- * With up to this many lanes, and classes in each, a submission finds out whether limits of projects hold them all. With
- * more it assumes that they do not: all replicas must decide alike, in whatever order they know the queues.
+ * With up to this many lanes, and classes in each, a submission checks whether limits of projects hold back all queued
+ * jobs. With more it assumes that they do not, because all replicas must decide alike, in whatever order they know the
+ * queues.
  */
 const FEW_LANES = 64;
 const FEW_CLASSES = 4;
 
-/** Whether a job may be assigned there now: the node that chose the runner saw an older state. */
+/**
+ * Returns why a job may not be assigned to a runner now, or null if it may. The node that chose the runner saw an older
+ * state.
+ */
 export function checkPlacement(state: ClusterState, job: QueuedJob, placement: Placement): Refusal | null {
   const { plan } = job;
   const allocation = acceptingAllocation(state, plan, placement);
@@ -34,9 +38,10 @@ export function checkPlacement(state: ClusterState, job: QueuedJob, placement: P
 }
 
 /**
- * Whether a job may be assigned to take over the resources of another job's attempt when that ends. It must need no more
- * than that attempt has, and be its only successor. From now on it counts for its queue and project, as if it had the
- * resources already. An attempt that is being stopped has no successor, because its resources may be for another job.
+ * Returns why a job may not take over the resources of another job's attempt when that ends, or null if it may. The job
+ * must need no more than that attempt has, and be its only successor. From its assignment on it counts for its queue
+ * and project, as if it had the resources already. An attempt that is being stopped gets no successor, because its
+ * resources may be meant for another job.
  */
 export function checkSuccession(
   state: ClusterState,
@@ -59,7 +64,7 @@ export function checkSuccession(
   return hasFreeDevices(state, allocation, plan) ? checkQueue(state, plan) : NO_FREE_DEVICES;
 }
 
-/** What the runner holds now, or why it accepts no such job at all. */
+/** Returns the allocation of a runner, or why the runner accepts no such job at all. */
 export function acceptingAllocation(state: ClusterState, plan: JobPlan, placement: Placement): Allocation | Refusal {
   const allocation = currentAllocation(state, placement);
   if (isRefusal(allocation)) return allocation;
@@ -72,7 +77,7 @@ export function acceptingAllocation(state: ClusterState, plan: JobPlan, placemen
   return refuseAtWorker(state, allocation, plan) ?? allocation;
 }
 
-/** The limits of a worker that neither free resources nor preemption can lift. */
+/** Refuses a job because of those limits of a worker that neither free resources nor preemption can lift. */
 export function refuseAtWorker({ cluster }: ClusterState, { record, jobs }: Allocation, plan: JobPlan): Refusal | null {
   if (record.worker === undefined) return null;
   if (jobs.size >= (record.worker.jobsLeft ?? Infinity)) return refuse('conflict', 'the worker takes no further jobs');
@@ -80,6 +85,7 @@ export function refuseAtWorker({ cluster }: ClusterState, { record, jobs }: Allo
   return refuse('conflict', 'the worker ends before the timeout of the job');
 }
 
+/** Refuses a job whose queue is paused, or that would exceed a limit of its queue or project. */
 export function checkQueue(state: ClusterState, plan: JobPlan): Refusal | null {
   const { queue, project, demand } = plan;
   const { state: mode, limits, projectLimits } = settingsOf(state, queue);
@@ -95,7 +101,8 @@ export function checkQueue(state: ClusterState, plan: JobPlan): Refusal | null {
 }
 
 /**
- * Whether no queued job that could start if there were room comes before a job that is submitted now with this plan.
+ * Returns whether no queued job that could start if there were room comes before a job that is submitted now with this
+ * plan.
  */
 export function nothingWaitsAhead(state: ClusterState, plan: JobPlan): boolean {
   if (state.queue.highestPriority < plan.priority) return true;
@@ -107,7 +114,7 @@ export function nothingWaitsAhead(state: ClusterState, plan: JobPlan): boolean {
   return true;
 }
 
-/** Whether limits of projects keep all these jobs from starting, as far as a quick check can determine. */
+/** Returns whether limits of projects keep all these jobs from starting, as far as a quick check can determine. */
 function isHeldByProjects(state: ClusterState, lanes: QueueOfLanes['lanes']): boolean {
   if (state.projects.size === 0 || state.queue.laneCount > FEW_LANES) return false;
   return lanes
@@ -119,6 +126,7 @@ function isHeldByProjects(state: ClusterState, lanes: QueueOfLanes['lanes']): bo
     );
 }
 
+/** Returns the allocation of a runner, or a refusal if the runner is unknown, lost or has another incarnation. */
 export function currentAllocation(state: ClusterState, { runner, incarnation }: Placement): Allocation | Refusal {
   const allocation = state.allocations.get(runner);
   if (allocation === undefined) return unknownRunner(runner);

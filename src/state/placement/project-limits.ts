@@ -21,7 +21,7 @@ export function countingOf(state: Pick<ClusterState, 'cluster'>): Counting {
   return clusterHas(state, 'roundedUpDemand') ? 'roundedUp' : 'requested';
 }
 
-/** The first limit of one project with settings that one more job would exceed; null: none. */
+/** Returns the first limit of one project with settings that one more job would exceed, or null if there is none. */
 export function ownLimitInTheWay(
   state: CountingState,
   use: Use,
@@ -39,7 +39,10 @@ export interface ProjectLimitInTheWay extends LimitInTheWay {
   readonly project: string;
 }
 
-/** The first limit of the project, or of one that contains it, that keeps such a job from starting; null: none. */
+/**
+ * Returns the first limit of the project, or of one that contains it, that keeps such a job from starting, or null if
+ * there is none.
+ */
 export function projectLimitInTheWay(
   state: ProjectState & CountingState,
   { project, demand }: Pick<JobPlan, 'project' | 'demand'>,
@@ -62,7 +65,10 @@ export function refuseTooManyJobs(
   });
 }
 
-/** Checks the settings of the project first, then those of the projects that contain it. */
+/**
+ * Returns the first result of `find` that is not null. It is called for the limits of the project, and then for those
+ * of the projects that contain it.
+ */
 export function findAbove<Found>(
   { projects }: Pick<ProjectState, 'projects'>,
   project: string,

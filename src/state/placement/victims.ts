@@ -8,18 +8,18 @@ import { add, amountOf, fits, type Resources, subtract, ZERO } from '../../resou
 import { type Allocation, type ClusterState, settingsOf } from '../tables/state.ts';
 import { hasDevicesBeside } from './held-devices.ts';
 
-/** Attempts that are stopped at most to make room for one job. */
+/** The maximum number of attempts that are stopped to make room for one job. */
 export const MAX_VICTIMS = 32;
 /** An attempt that was requested to stop longer ago than this is no longer expected to end soon. */
 const ENDS_WITHIN_MS = 30_000;
 
 /**
- * Why an attempt is not stopped for a job of higher priority. `ending`: it is being stopped already, or is one of those
- * that end soon: it has a successor, or it is one.
+ * Why an attempt is not stopped for a job of higher priority. `ending` means that it is already being stopped, or that
+ * it ends soon because it has a successor or is one.
  */
 export type Spared = 'queue' | 'retryNever' | 'preemptions' | 'ending';
 
-/** @returns null: it may be stopped */
+/** Returns why an attempt may not be preempted, or null if it may. */
 export function sparedBecause(state: Pick<ClusterState, 'queues' | 'successors'>, job: LiveJob): Spared | null {
   if (job.cancel !== null || job.preempt !== undefined || isInSuccession(state, job)) return 'ending';
   if (settingsOf(state, job.plan.queue).preemption !== 'requeue') return 'queue';
@@ -27,7 +27,10 @@ export function sparedBecause(state: Pick<ClusterState, 'queues' | 'successors'>
   return countPreemptions(job.past) >= LIMITS.preemptions ? 'preemptions' : null;
 }
 
-/** These jobs probably wait for this one, so they are not preempted for it. */
+/**
+ * Returns the jobs above a job, through `parent` and `awaitedBy`. They probably wait for it, so they are not preempted
+ * for it.
+ */
 export function ancestorsOf({ jobs }: Pick<ClusterState, 'jobs'>, job: Pick<Job, 'plan'>): ReadonlySet<JobId> {
   const ancestors = new Set<JobId>();
   function addAbove({ plan: { parent, awaitedBy } }: Pick<Job, 'plan'>): void {
@@ -42,7 +45,10 @@ export function ancestorsOf({ jobs }: Pick<ClusterState, 'jobs'>, job: Pick<Job,
   return ancestors;
 }
 
-/** The resources of attempts that were recently requested to stop. They become free soon, unless others wait for them. */
+/**
+ * Returns the resources of attempts that were recently asked to stop. These become free soon, unless a successor waits
+ * for them.
+ */
 export function comingFree(state: Pick<ClusterState, 'successors'>, jobs: Iterable<LiveJob>, at: Timestamp): Resources {
   let coming = ZERO;
   for (const job of jobs) if (isEndingSoon(state, job, at)) coming = add(coming, job.plan.demand);
@@ -57,9 +63,9 @@ export function isEndingSoon(state: Pick<ClusterState, 'successors'>, job: LiveJ
 }
 
 /**
- * Of attempts that may be stopped, those whose devices a job needs, at the least harm.
+ * Returns the least harmful set of candidates that must stop so that a job gets the devices it needs.
  * @param staying the attempts at the runner that do not end by themselves, including the candidates
- * @returns null: not even all of them are enough
+ * @returns null if not even all candidates are enough
  */
 export function holdersToStop(
   allocation: Allocation,
@@ -83,16 +89,16 @@ export function holdersToStop(
   return holders;
 }
 
-/** It takes over the room of another, or another takes over its own. */
+/** Returns whether an attempt is a successor or has one. */
 function isInSuccession({ successors }: Pick<ClusterState, 'successors'>, { id, current }: LiveJob): boolean {
   return current.takesOverFrom !== undefined || successors.has(id);
 }
 
 /**
- * Of attempts that may be stopped, those whose end makes room for a demand, at the least harm: of the lowest priority,
- * those that began last, and as few as possible.
- * @param room what is free without them, which must not be enough
- * @returns null: not even all of them are enough, or it takes more than `MAX_VICTIMS`
+ * Returns the least harmful set of candidates whose end makes room for a demand. It prefers the lowest priority, then
+ * the attempts that began last, and has as few as possible.
+ * @param room the resources that are free without them, which must not be enough
+ * @returns null if not even all candidates are enough, or if more than `MAX_VICTIMS` are needed
  */
 export function chooseVictims(candidates: readonly LiveJob[], demand: Resources, room: Resources): LiveJob[] | null {
   const chosen: LiveJob[] = [];
@@ -106,7 +112,7 @@ export function chooseVictims(candidates: readonly LiveJob[], demand: Resources,
   return null;
 }
 
-/** Negative if stopping the first set does less harm. */
+/** Compares two sets of victims. The result is negative if stopping the first does less harm. */
 export function compareVictims(a: readonly LiveJob[], b: readonly LiveJob[]): number {
   return highest(a) - highest(b) || a.length - b.length || earliest(b) - earliest(a);
 }
@@ -125,7 +131,7 @@ function withoutUnneeded(chosen: readonly LiveJob[], demand: Resources, made: Re
     .toReversed();
 }
 
-/** Whether its end frees some of the missing resources. */
+/** Returns whether the resources of a victim include some that are missing. */
 function relieves(given: Resources, wanted: Resources, room: Resources): boolean {
   return (
     (wanted.cpuMilli > room.cpuMilli && given.cpuMilli > 0) ||

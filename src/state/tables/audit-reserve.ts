@@ -10,13 +10,13 @@ import { Table } from './table.ts';
 export interface ReservedEntry {
   readonly chain: AuditChain;
   readonly number: number;
-  /** Whose share it uses. */
+  /** The project whose share the entry uses. */
   readonly project: string;
 }
 
 /**
- * The newest entries of each project in each chain, so that a project that causes many entries does not remove all those
- * of the others. Key: that of the entry.
+ * The newest entries of each project in each chain, so that a project that causes many entries does not remove all
+ * those of the others. A record has the same key as its entry.
  */
 export class AuditReserve extends Table<'auditReserve', string, ReservedEntry> {
   readonly #chains = ofEachChain(() => new Map<string, ReservedEntry>());
@@ -25,12 +25,15 @@ export class AuditReserve extends Table<'auditReserve', string, ReservedEntry> {
     super('auditReserve');
   }
 
-  /** Oldest first. */
+  /** Returns the reserved entries of a chain, the oldest first. */
   in(chain: AuditChain): readonly ReservedEntry[] {
     return [...this.#chains[chain].values()].toSorted((a, b) => a.number - b.number);
   }
 
-  /** The entries that must leave. That is decided for many at once, because it reads all of the chain. */
+  /**
+   * Returns the entries that must leave the reserve. This is decided for many at once, because it reads the chain's
+   * whole reserve.
+   */
   surplus(chain: AuditChain): readonly ReservedEntry[] {
     if (this.#chains[chain].size <= withReserve(LIMITS.auditReserve)) return [];
     const entries = this.in(chain);
@@ -56,7 +59,10 @@ export class AuditReserve extends Table<'auditReserve', string, ReservedEntry> {
   }
 }
 
-/** The project of an action, or else that of the token that did it, or that a login has created. */
+/**
+ * Returns the project of an action. If it has none, returns that of the token that performed the action, or that a
+ * login has created.
+ */
 export function holderOfAction(
   tokens: ReadonlyMap<TokenId, TokenRecord>,
   { project, token, action, objects }: AuditAction,

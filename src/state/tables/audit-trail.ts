@@ -35,7 +35,7 @@ export class AuditTrail {
   readonly #drafts: Draft[] = [];
   /** The last draft for each thing that one principal does to many objects. */
   readonly #open = new Map<string, Draft>();
-  /** The newest of them. The commands of a proposal follow each other. */
+  /** The draft that was used last. It is usually needed again, because the commands of a proposal follow each other. */
   #newest: { readonly by: AuditedPrincipal; readonly draft: Draft } | null = null;
 
   note(chain: AuditChain, action: AuditAction): void {
@@ -43,8 +43,8 @@ export class AuditTrail {
   }
 
   /**
-   * The same, but one entry for all objects with which the same was done: thousands of jobs may be submitted in a second,
-   * and each entry costs as much as a tenth of a job.
+   * Notes an action like `note`, but combines the objects of equal actions in one entry. Thousands of jobs may be
+   * submitted in a second, and each entry costs as much as a tenth of a job.
    */
   noteOne(by: AuditedPrincipal, done: Done, object: string): void {
     const { action, kind, project } = done;
@@ -60,7 +60,7 @@ export class AuditTrail {
     this.#newest = { by, draft };
   }
 
-  /** The machine of an attempt receives the values of its secrets when it is assigned. */
+  /** Records the use of an attempt's secrets, whose values its machine receives when the attempt is assigned. */
   noteSecrets({ id, plan, spec }: LiveJob): void {
     const names = secretsOf(spec).map(({ name }) => name);
     if (names.length === 0) return;
@@ -77,6 +77,7 @@ export class AuditTrail {
     this.note('access', { principal: submittedBy, token: null, address: null, ...what, project, refused: null });
   }
 
+  /** Appends the collected entries to their chains, and removes the entries that have passed the limits. */
   write(changes: TableChanges, now: Moment): void {
     const { state } = changes;
     const { cluster } = state;
@@ -118,7 +119,7 @@ function reserve(changes: TableChanges, newest: ReservedEntry): void {
   }
 }
 
-/** @returns false if the draft is full */
+/** Adds an object to a draft, and returns false if the draft is full. */
 function addTo(draft: Draft, object: string): boolean {
   const { objects, through } = draft;
   const [first = ''] = objects;

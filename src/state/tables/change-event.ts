@@ -8,30 +8,33 @@ import type { Schedule } from '../../schedules/schedule.ts';
 import type { LayerEvents, ValuesOf } from './layer-types.ts';
 import type { NodeRecord, ProjectRecord, QueueRecord, RunnerRecord, TokenRecord } from './records.ts';
 
-/** What others react to, in the order in which it happened. A null value: it is gone. */
+/**
+ * A change of the state that other parts react to. Events come in the order in which they happened. A null record was
+ * removed.
+ */
 export type ChangeEvent =
   | {
       readonly kind: 'job';
       readonly job: Job;
-      /** Null for a new one. */
+      /** The job's previous state, or null for a new job. */
       readonly before: JobState | null;
-      /** Absent: it had no claim before, or still has one. */
+      /** Present if the job had a claim before this change, and has none now. */
       readonly claim?: 'over';
-      /** How long it was queued. Absent: this change did not give it room at a runner. */
+      /** How long the job was queued. It is present only if this change gave the job room at a runner. */
       readonly waitedMs?: number;
     }
   /** A final job whose retention time has passed. Its project is not known at level 1. */
   | { readonly kind: 'purged'; readonly id: JobId; readonly project?: string }
-  /** Once per entry, with the record as it is at its end. */
+  /** A group has changed. This is reported once per entry, with the record as it is at the end of the entry. */
   | { readonly kind: 'group'; readonly id: GroupId; readonly group: Group | null }
   | { readonly kind: 'queue'; readonly name: string; readonly queue: QueueRecord | null }
   | { readonly kind: 'project'; readonly name: string; readonly project: ProjectRecord | null }
-  /** Once per entry, with the record as it is at its end. */
+  /** A schedule has changed. This is reported once per entry, with the record as it is at the end of the entry. */
   | { readonly kind: 'schedule'; readonly name: string; readonly schedule: Schedule | null }
   | { readonly kind: 'contentName'; readonly key: string; readonly name: ContentName | null }
-  /** Once per entry, with the record as it is at its end. */
+  /** A pool has changed. This is reported once per entry, with the record as it is at the end of the entry. */
   | { readonly kind: 'pool'; readonly name: string; readonly pool: Pool | null }
-  /** Not for the end of an attempt. */
+  /** A machine has changed. This is not reported for the end of an attempt. */
   | { readonly kind: 'machine'; readonly name: string; readonly pool: string; readonly machine: Machine | null }
   | { readonly kind: 'runner'; readonly id: NodeId; readonly runner: RunnerRecord | null }
   | { readonly kind: 'node'; readonly id: NodeId; readonly node: NodeRecord | null }

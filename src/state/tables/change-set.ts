@@ -42,7 +42,7 @@ export type CommandResult =
       readonly ok: true;
       readonly job?: JobId;
       readonly group?: GroupId;
-      /** It was created earlier under the same key. */
+      /** Whether the object already existed, for example because it was created earlier under the same key. */
       readonly existed?: boolean;
     }
   | Refusal;
@@ -51,11 +51,11 @@ export const DONE: CommandResult = { ok: true };
 
 /** How a layer continues a change of the core, within the same entry. */
 export interface ChangeHooks extends TablesOfLayer {
-  /** A job has left its runner. It may get another attempt. */
+  /** Called when a job has left its runner. The job may get another attempt. */
   attemptEnded?(changes: ChangeSet, job: JobId): void;
-  /** A new job has been counted in its group. */
+  /** Called when a new job has been counted in its group. */
   groupJoined?(changes: ChangeSet, group: GroupId, job: JobPlan): void;
-  /** A client has closed a group, which may have been closed already. */
+  /** Called when a client has closed a group, which may have been closed already. */
   groupClosed?(changes: ChangeSet, group: GroupId): void;
   groupCancelled?(changes: ChangeSet, group: GroupId): void;
 }
@@ -66,7 +66,7 @@ function hasClaim(job: Job | null): boolean {
 
 /** The only way to change the state. It updates what is derived from records, and collects the changes of one entry. */
 export class ChangeSet extends TableChanges {
-  /** Only the command `setClock` changes its time, for the rest of the entry. */
+  /** The time and the index of the entry. Only the command `setClock` changes the time, for the rest of the entry. */
   now: Moment;
   /** See `AppliedEntry.compareFrom`. */
   compareFrom: string | null = null;
@@ -84,7 +84,10 @@ export class ChangeSet extends TableChanges {
     this.#layers = state.layers;
   }
 
-  /** @param before the job as the state held it, or as it was when it was final; null for a new one */
+  /**
+   * Stores the next record of a job, and carries out all that follows from the change.
+   * @param before the job as the state held it, or as it was when it was final, or null for a new job
+   */
   putJob(before: Job | null, next: Job): void {
     if (before === next) return;
     const job = before !== null && isLive(before) ? this.#applyInterruption(before, next) : next;
@@ -94,7 +97,7 @@ export class ChangeSet extends TableChanges {
     const after = this.#replaceInMemory(before, job);
     this.#recordChange(before, after);
 
-    // The consequences for other records. Their order decides that of the events, so it must stay.
+    // The rest are the consequences for other records. Their order decides that of the events, so it must stay.
     this.#countInGroup(before, after);
     if (isFinal(after)) this.#notifyDependents(after);
     // Only the cancellation of its group makes a job final while it is admitted.
@@ -108,7 +111,7 @@ export class ChangeSet extends TableChanges {
     }
   }
 
-  /** Updates the jobs in memory, their indexes and what they use. @returns the job as `admit` has left it */
+  /** Updates the jobs in memory, their indexes and what they use. Returns the job as `admit` has left it. */
   #replaceInMemory(before: Job | null, job: Job): Job {
     // The account of the queue stays open while the job changes its state.
     if (before !== null) this.state.use.open(job.plan);
@@ -145,7 +148,7 @@ export class ChangeSet extends TableChanges {
     this.events.push(hasClaim(before) && !hasClaim(after) ? { ...event, claim: 'over' } : event);
   }
 
-  /** These jobs can be many, so follow-ups reach them. */
+  /** Notifies the jobs that depend on a final job. They can be many, so a follow-up does the work. */
   #notifyDependents({ id, state: outcome, sequence: since }: FinalJob): void {
     if (this.state.relations.dependentsOf(id).size === 0) return;
     this.putFollowUp({ kind: 'dependents', job: id, outcome, since, at: this.now.at });
@@ -156,14 +159,17 @@ export class ChangeSet extends TableChanges {
     this.putFollowUp({ kind: 'children', job: id, by: `its parent ${id}`, after: 0, at: this.now.at });
   }
 
-  /** A lost attempt may have been interrupted by the end of its machine, which has rules of its own. */
+  /** Applies the special rules for an attempt that was lost because the end of its machine interrupted it. */
   #applyInterruption({ past, current }: LiveJob, job: Job): Job {
     if (job.past[past.length]?.outcome !== 'lost' || !clusterHas(this.state, 'interruptions')) return job;
     const rules = clusterHas(this.state, 'plannedEndsByCause') ? 'byCause' : 'everywhere';
     return afterInterruption(job, this.state.runners.get(current.runner)?.worker ?? {}, this.now, rules);
   }
 
-  /** An attempt has ended there. Also one that never started counts, because the worker has seen its secrets. */
+  /**
+   * Counts an ended attempt at its worker. An attempt that never started counts too, because the worker has seen its
+   * secrets.
+   */
   #countAtWorker(before: LiveJob, after: Job): void {
     const runner = this.state.runners.get(before.current.runner);
     if (runner?.worker === undefined) return;
@@ -175,8 +181,8 @@ export class ChangeSet extends TableChanges {
   }
 
   /**
-   * The job waits for fewer jobs than before, and nothing else changes. Most such steps are not written: see
-   * `dropMetDependencies`.
+   * Stores a job that waits for fewer jobs than before, and is otherwise unchanged. Most such steps are not written to
+   * the database; see `dropMetDependencies`.
    */
   #putMetDependency(before: UnmetJob, job: UnmetJob): void {
     this.state.jobs.set(job.id, job);
@@ -186,10 +192,7 @@ export class ChangeSet extends TableChanges {
     this.events.push({ kind: 'job', job, before: before.state });
   }
 
-  /**
-   * Removes a final job. The record that it was revived stays, so that an older record of the job cannot revive it
-   * again.
-   */
+  /** Removes a final job. Its record in `revived` stays, so that an older record of the job cannot revive it again. */
   purgeJob(id: JobId, project: string | undefined): void {
     this.#jobs.set(id, null);
     this.events.push({ kind: 'purged', id, ...(project !== undefined && { project }) });
@@ -222,7 +225,7 @@ export class ChangeSet extends TableChanges {
     setScheduleDue(this.state, key, schedule);
   }
 
-  /** The names of the schedules that had a job which became final since the last call. */
+  /** Returns the names of the schedules that had a job which became final since the last call. */
   takeEndedSchedules(): readonly string[] {
     const names = [...this.#endedSchedules];
     this.#endedSchedules.clear();
@@ -247,7 +250,7 @@ export class ChangeSet extends TableChanges {
     this.#giveUpClaimsAt(record.id, (claim) => !takesJobs(record) || claim.incarnation !== record.incarnation);
   }
 
-  /** The caller must have ended all attempts at the runner. */
+  /** Removes a runner. The caller must have ended all attempts at it. */
   removeRunner(id: NodeId): void {
     this.#giveUpClaimsAt(id, () => true);
     this.put(this.state.runners, id, null);
@@ -260,7 +263,7 @@ export class ChangeSet extends TableChanges {
     if (job?.state === 'queued' && job.claim !== undefined) this.putJob(job, giveUpClaim(job, this.now));
   }
 
-  /** In the order of job ids, which is the same at every replica. */
+  /** Gives up the claims at a runner that are over, in the order of job ids, which is the same at every replica. */
   #giveUpClaimsAt(runner: NodeId, isOver: (claim: Claim) => boolean): void {
     const { claims } = this.state.allocations.get(runner) ?? {};
     for (const job of [...(claims?.values() ?? [])].toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
@@ -275,7 +278,7 @@ export class ChangeSet extends TableChanges {
     this.put(removed, id, { index: this.now.index });
   }
 
-  /** Makes a node a member again, also when it was removed, and drops what a user wanted of it. */
+  /** Makes a node a member again, even if it was removed, and drops the role that a user requested for it. */
   readmitNode(id: NodeId): void {
     const { nodes, removed } = this.state;
     if (removed.has(id)) this.put(removed, id, null);
@@ -285,12 +288,12 @@ export class ChangeSet extends TableChanges {
     this.put(nodes, id, free);
   }
 
-  /** Must be called with what the jobs had stored that are purged. */
+  /** Subtracts what a purged job had stored from the totals of its project. */
   freeStorage(project: string, stored: StoredBytes): void {
     this.#storage.subtract(project, stored);
   }
 
-  /** @returns each changed record once, as it now is */
+  /** Completes the entry, and returns each changed record once, with its final value. */
   finish(): readonly StateRecord[] {
     const { storedBytes } = this.state;
     for (const [project, stored] of this.#storage.addTo(storedBytes)) this.put(storedBytes, project, stored);
@@ -311,8 +314,9 @@ export class ChangeSet extends TableChanges {
   }
 
   /**
-   * A job that is about to be queued waits for the first semaphore without a free permit. It is cancelled if its group
-   * was, because the follow-up that cancels the members of the group may not have reached it yet.
+   * Returns the record that a job gets when it is about to be queued. The job waits at the first semaphore without a
+   * free permit. It is cancelled if its group was, because the follow-up that cancels the group's members may not have
+   * reached it yet.
    */
   admit(before: Job | null, job: Job): Job {
     if (job.state !== 'queued' || before?.state === 'queued') return job;
@@ -336,7 +340,7 @@ export class ChangeSet extends TableChanges {
   letThrough(passages: readonly Passage[]): void {
     for (const { semaphore } of passages) {
       for (let next = semaphore.next(); next !== null; next = semaphore.next()) {
-        // The follow-up of its group will cancel it, and then the jobs after it get their turn.
+        // The follow-up of the job's group will cancel it, and then the jobs after it get their turn.
         if (this.#cancellationFor(next) !== null) break;
         this.putJob(next, releaseJob(next, this.now));
       }
@@ -375,7 +379,10 @@ export class ChangeSet extends TableChanges {
   }
 }
 
-/** @returns how long the job was queued, or null unless this change gives it room. A successor has none yet */
+/**
+ * Returns how long a job was queued, or null unless this change gives it room. A successor has no room until it takes
+ * over.
+ */
 function waitEndedBy(before: Job | null, after: Job, now: number): number | null {
   if (!isLive(after) || after.current.takesOverFrom !== undefined) return null;
   if (before === null || !isLive(before)) return before?.state === 'queued' ? now - before.queuedAt : 0;

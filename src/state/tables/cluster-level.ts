@@ -21,7 +21,7 @@ const LEVELS: readonly ClusterLevel[] = [
 
 interface ClusterLevel {
   readonly level: number;
-  /** The first version that supports it. */
+  /** The first version that supports the level. */
   readonly version: string;
 }
 
@@ -40,7 +40,7 @@ export function clusterHas(state: ClusterPart, feature: Feature): boolean {
   return levelHas(levelOf(state), feature);
 }
 
-/** The highest level known to this program that another version supports. */
+/** Returns the highest level that a version supports, among the levels that this program knows. */
 export function levelOfVersion(version: string): number {
   const supported = LEVELS.filter((known) => compareVersions(version, known.version) >= 0);
   return Math.max(FIRST_LEVEL, ...supported.map(({ level }) => level));
@@ -64,7 +64,10 @@ export function refuseBelow(
   );
 }
 
-/** @throws Rejection `wrongVersion`: a program that continued would leave out what it does not know */
+/**
+ * Checks that this program supports a level. A program that continued would leave out what it does not know.
+ * @throws Rejection `wrongVersion`
+ */
 export function expectKnownLevel(level: number): void {
   if (level <= LATEST_LEVEL) return;
   throw new Rejection(

@@ -19,9 +19,9 @@ import { type Allocation, type ClusterState, isLive } from './state.ts';
 import type { Table } from './table.ts';
 import type { StateTable } from './tables.ts';
 
-/** Updates what the state derives from its records, at each change and when a state is loaded. */
+/** This file updates what the state derives from its records, at each change and when a state is loaded. */
 
-/** Whether the job has an attempt at a runner, or a claim on room there. */
+/** Returns whether the job has an attempt at a runner, or a claim on room there. */
 export function holdsRunner(job: Job): boolean {
   return isLive(job) || (job.state === 'queued' && job.claim !== undefined);
 }
@@ -79,7 +79,10 @@ export function deallocate(state: ClusterState, id: NodeId): void {
   state.runnerIndex.remove(allocation);
 }
 
-/** When a queued job gives up its precaution, or else expires. A precaution gets only half of a short `queueTimeout`. */
+/**
+ * Returns when a queued job gives up its precaution, or else expires. A precaution gets only half of a short
+ * `queueTimeout`.
+ */
 export function waitEndsAt({ queuedAt, plan }: QueuedJob): Timestamp {
   const timeoutMs = plan.queueTimeoutMs ?? Infinity;
   return queuedAt + (plan.precaution ? Math.min(LIMITS.precautionMs, Math.floor(timeoutMs / 2)) : timeoutMs);
@@ -113,7 +116,7 @@ export function enterJob(state: ClusterState, job: UnfinishedJob): void {
   }
 }
 
-/** The reverse of `enterJob`. */
+/** Removes a job from everything that is derived from jobs. This is the reverse of `enterJob`. */
 export function leaveJob(state: ClusterState, job: UnfinishedJob): void {
   state.counts[job.state] -= 1;
   state.relations.leave(job);

@@ -23,7 +23,7 @@ const SHARED = [
 /** The limits of the replicated state that all projects share. */
 export type StateLimit = (typeof SHARED)[number];
 
-/** What each project holds of these limits. It is derived from the records. */
+/** How much each project holds of each shared limit. It is derived from the records. */
 export type Holdings = Readonly<Record<StateLimit, Shares>>;
 
 export function noHoldings(): Holdings {
@@ -33,13 +33,13 @@ export function noHoldings(): Holdings {
 /** How the records of a table count towards a limit. */
 export interface Counting<Value> {
   readonly limit: StateLimit;
-  /** Null: this record does not count. */
+  /** Returns the project for which a record counts, or null if it does not count. */
   projectOf(value: Value): string | null;
-  /** Absent: 1. */
+  /** Returns the amount that a record counts for. The default is 1. */
   amountOf?(value: Value): number;
 }
 
-/** Counts the change of a record. Null: it did not exist, or is gone. */
+/** Counts the change of a record. `before` is null for a new record, and `after` for a removed one. */
 export function countRecord<Value>(
   holdings: Holdings,
   countings: readonly Counting<Value>[],

@@ -12,12 +12,15 @@ export const ALL = '';
 
 export const BEGINNING_LENGTH = 3;
 
-/** The term for hashes that are searched by their beginning. */
+/** Returns the index term for a hash that is searched by its beginning. */
 export function beginningOf(hash: string): string {
   return hash.slice(0, BEGINNING_LENGTH);
 }
 
-/** The term for short ids. About a hundred ids share one, which takes much less memory than a term for each. */
+/**
+ * Returns the index term for a short id. About a hundred ids share one term, which needs much less memory than a term
+ * for each.
+ */
 export function endOf(id: string): string {
   return id.slice(-3);
 }

@@ -14,8 +14,8 @@ import type { ClusterState } from './state.ts';
 import type { RecordOf, StateTable, StateTables } from './tables.ts';
 
 /**
- * The questions that the core asks every layer about the replicated state. Most hooks run within `apply`, so they must be
- * deterministic, and what they do may change only with a level.
+ * The questions that the core asks every layer about the replicated state. Most hooks run within `apply`, so they must
+ * be deterministic, and what they do may change only with a level.
  */
 export interface LayerHooks extends ChangeHooks {
   // Records.
@@ -23,24 +23,27 @@ export interface LayerHooks extends ChangeHooks {
   readonly content?: Partial<ContentRules<StateTables>>;
   /** See `SealedRules`. */
   readonly sealed?: Readonly<Record<string, (record: never) => SealedName>>;
-  /** What happens when the `expiresAt` of a record has come, by table. Absent: the record is removed. */
+  /** The functions that handle a record whose `expiresAt` has come, by table. By default the record is removed. */
   readonly expire?: { readonly [Name in StateTable]?: (changes: ChangeSet, key: string) => void };
-  /** How much is used of each limit that fills up with age. */
+  /** The functions that return how much is used of each limit that fills up over time. */
   readonly limitUses?: { readonly [Name in LimitName]?: (state: ClusterState) => number };
-  /** Whether unfinished work of the layer needs a name that would otherwise give way. */
+  /** Returns whether unfinished work of the layer needs a name that would otherwise give way. */
   holdsName?(state: ClusterState, name: ContentName): boolean;
-  /** @throws AssertionError */
+  /**
+   * Checks the layer's part of the state.
+   * @throws AssertionError
+   */
   checkInvariants?(state: ClusterState): void;
 
   // Jobs and groups.
 
   /** Returns the record of the layer to which a group belongs, or undefined if it has none. */
   ownerOfGroup?(state: ClusterState, group: GroupId): GroupOwner | undefined;
-  /** Whether a new job runs a script of a CI system, and so must not pass on all secrets of its project. */
+  /** Returns whether a new job runs a script of a CI system, and so must not pass on all secrets of its project. */
   isCiJob?(spec: JobSpec): boolean;
   /**
-   * Called before a job is retried. Returns a refusal, or the changes that follow if the retry succeeds.
-   * @param owner with whose rights further work would continue
+   * Prepares the retry of a job. Returns a refusal, or the changes that follow if the retry succeeds.
+   * @param owner the principal with whose rights further work would continue
    */
   prepareRetry?(state: ClusterState, job: JobPlan, owner: Principal | Refusal): PreparedChange | Refusal | null;
 
@@ -63,21 +66,26 @@ export function hooksOf({ layers }: Pick<ClusterState, 'layers'>): readonly Laye
   return layers;
 }
 
-/** The content that the records of each table refer to. Null: they refer to none. */
+/**
+ * For each table, a function that returns the content that a record refers to, or null if its records refer to none.
+ */
 export type ContentRules<Records> = {
   readonly [Name in keyof Records]: ((record: Records[Name]) => readonly ContentRoot[]) | null;
 };
 
-/** The name under which a text is encrypted. Null: it is a signing key, which is encrypted under its id. */
+/** The name under which a text is encrypted. It is null for a signing key, which is encrypted under its id. */
 export type SealedName = Pick<Secret, 'project' | 'name'> | null;
 
-/** A rule for each table whose records have an encrypted field, which must be named `sealed`. The log names these keys. */
+/**
+ * A rule for each table whose records have an encrypted field, which must be named `sealed`. The log names these keys.
+ */
 export type SealedRules<OwnTables> = {
   readonly [Field in keyof OwnTables as 'sealed' extends keyof RecordOf<OwnTables[Field]> ? Field : never]: (
     record: RecordOf<OwnTables[Field]>,
   ) => SealedName;
 };
 
+/** What the core needs to know about the record of a layer to which a group belongs. */
 export interface GroupOwner {
   /** When the layer removes the group. */
   readonly expiresAt: Timestamp;
@@ -85,15 +93,17 @@ export interface GroupOwner {
   readonly secrets: readonly string[];
 }
 
+/** A change that a layer has checked, and that is carried out only if the whole command succeeds. */
 export interface PreparedChange {
   carryOut(changes: ChangeSet): void;
 }
 
+/** A record of a layer that works with the rights of a token without a request. */
 export interface TokenUse {
-  /** The field of `TokenUses` in the API that lists it. */
+  /** The field of `TokenUses` in the API that lists this use. */
   readonly field: 'gitlabConnections' | 'pipelines';
   readonly name: string;
-  /** Whether it has no end, so that the token of a login must not own it. */
+  /** Whether the use has no end, so that the token of a login must not own it. */
   readonly isLasting: boolean;
 }
 

@@ -15,7 +15,7 @@ const EARLIER_LIMITS: Readonly<Partial<Record<LimitName, number>>> = {
   exchangedTokens: 50_000,
 };
 
-/** The value that a limit has in this cluster. `LIMITS` has the values of the latest level. */
+/** Returns the value that a limit has in this cluster. `LIMITS` has the values of the latest level. */
 export function limitOf(state: ClusterPart, name: LimitName): number {
   return limitAtLevel(levelOf(state), name);
 }

@@ -7,12 +7,15 @@ import { Table } from './table.ts';
 
 const NONE: ReadonlyMap<string, ContentName> = new Map();
 
-/** Names for content, also by space and project, and those of images by the manifests to which they refer. */
+/**
+ * The names for content. They are also indexed by space and project, and the names of images by the manifests to which
+ * they refer.
+ */
 export class NameTable extends Table<'contentName', string, ContentName> {
   readonly images = new ManifestLinks();
   readonly caches = new CachesByUse(this);
   readonly bytes = new NamedBytes();
-  /** What the names that never give way take of the limits on names, and of the limits of their projects. */
+  /** How much the lasting names use of the limits on names, and of the storage limits of their projects. */
   readonly lasting = { contentNames: 0, allContentParts: 0, bytes: new NamedBytes() };
   readonly #groups = new Map<string, Map<string, ContentName>>();
 
@@ -28,7 +31,7 @@ export class NameTable extends Table<'contentName', string, ContentName> {
     });
   }
 
-  /** Those of one space and project by name, in any order. */
+  /** Returns the records of one space and project by name, in any order. */
   in(space: string, project: string): ReadonlyMap<string, ContentName> {
     return this.#groups.get(`${space} ${project}`) ?? NONE;
   }
@@ -87,21 +90,23 @@ export class NameTable extends Table<'contentName', string, ContentName> {
 
 interface ProjectCaches {
   bytes: number;
-  /** When each was last used. */
+  /** The time at which each cache was last used. */
   readonly uses: DueTimes;
 }
 
-/** The caches of each project in the order of their last use, so that a new one is stored without a search through all. */
+/**
+ * The caches of each project in the order of their last use, so that a new one is stored without a search through all.
+ */
 class CachesByUse {
   readonly #names: ReadonlyMap<string, ContentName>;
   readonly #projects = new Map<string, ProjectCaches>();
 
-  /** @param names of any kind, by their keys */
+  /** @param names the names of all spaces, by their keys */
   constructor(names: ReadonlyMap<string, ContentName>) {
     this.#names = names;
   }
 
-  /** Other names are ignored. */
+  /** Adds a name if it is that of a cache. */
   add(key: string, { space, project, bytes, usedAt }: ContentName): void {
     if (space !== CACHE_SPACE) return;
     const known = this.#projects.get(project) ?? { bytes: 0, uses: new DueTimes() };
@@ -123,8 +128,8 @@ class CachesByUse {
   }
 
   /**
-   * The keys of the caches that a project has to lose so that the others have at most `bytesMax`: those that were not used
-   * for longest, except for `kept`.
+   * Returns the keys of the caches that a project has to lose so that the rest have at most `bytesMax`. These are the
+   * least recently used ones, except for `kept`.
    */
   surplus(project: string, bytesMax: number, kept: ReadonlySet<string>): readonly string[] {
     const known = this.#projects.get(project);

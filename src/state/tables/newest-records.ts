@@ -12,7 +12,7 @@ export interface Listed {
 
 type Source<Value> = Pick<Selection<Value>, 'size' | 'before'>;
 
-/** Selections that together contain every record that a filter accepts. Undefined: the filter was not given. */
+/** Selections that together contain every record that a filter accepts. It is undefined if the filter was not given. */
 export type Narrowing<Value> = readonly Source<Value>[] | undefined;
 
 /** Describes the records that a list wants, and the indexes of one state that lead to them. */
@@ -25,7 +25,7 @@ export interface Listing<Value> {
   readonly matches: (value: Value) => boolean;
   /** The end of the previous page. */
   readonly before: Place<Value>;
-  /** The order of the indexes. Absent: that of the ids. */
+  /** Compares records in the order of the indexes. By default they are ordered by id. */
   readonly compare?: (a: Value, b: Value) => number;
 }
 
@@ -35,9 +35,10 @@ export interface Examined<Value> {
 }
 
 /**
- * Yields the records that the narrowest filter leaves, newest first. Those that do not match are yielded too, so that
+ * Yields the records that the narrowest filter leaves, newest first. Records that do not match are yielded too, so that
  * the caller can pause after any number of reads. The state must not change during the iteration.
- * @param after the last record of an earlier iteration, which may have been removed since. Null: begin with the newest
+ * @param after the last record of an earlier iteration, which may have been removed since, or null to begin with the
+ *   newest
  */
 export function newestRecords<Value extends Listed>(
   { by, sees, project, narrowings, matches, before, compare = compareIds }: Listing<Value>,
@@ -59,7 +60,7 @@ export function newestRecords<Value extends Listed>(
   }));
 }
 
-/** The narrowing for a filter that accepts one value, or any of several. */
+/** Returns the narrowing for a filter that accepts one value, or any of several. */
 export function among<Value>(
   index: RecordIndex<Value>,
   terms: IndexTerm | readonly IndexTerm[] | undefined,
@@ -67,7 +68,10 @@ export function among<Value>(
   return terms === undefined ? undefined : [...new Set([terms].flat())].map((term) => index.of(term));
 }
 
-/** The narrowing for a filter that accepts all hashes with a beginning. The terms of the index come from `beginningOf`. */
+/**
+ * Returns the narrowing for a filter that accepts all hashes with a prefix. The terms of the index come from
+ * `beginningOf`.
+ */
 export function beginningWith<Value>(index: RecordIndex<Value>, text: string | undefined): Narrowing<Value> {
   if (text === undefined) return undefined;
   if (text.length >= BEGINNING_LENGTH) return [index.of(beginningOf(text))];
@@ -80,19 +84,19 @@ export function beginningWith<Value>(index: RecordIndex<Value>, text: string | u
   );
 }
 
-/** Whether a user who types the text may mean the record with this id. */
+/** Returns whether a user who types the text may mean the record with this id. */
 export function matchesId(id: string, text: string): boolean {
   return endsId(id, text) || beginsId(id, text);
 }
 
-/** The narrowing for `matchesId`, in a table that is ordered by id. */
+/** Returns the narrowing for `matchesId`, in a table that is ordered by id. */
 export function withSimilarId<Value extends Listed>(
   by: Readonly<Record<'all' | 'idEnd', RecordIndex<Value>>>,
   text: string,
 ): readonly Source<Value>[] {
   function* withBeginning(place: Place<Value> = () => true): Generator<Value, undefined> {
     const isUpToBeginning = ({ id }: Value): boolean => id < text || id.startsWith(text);
-    for (const value of by.all.of(ALL).before((one) => place(one) && isUpToBeginning(one))) {
+    for (const value of by.all.of(ALL).before((record) => place(record) && isUpToBeginning(record))) {
       if (!beginsId(value.id, text)) return;
       yield value;
     }
@@ -101,7 +105,7 @@ export function withSimilarId<Value extends Listed>(
   return [by.idEnd.of(endOf(text)), { size: 0, before: withBeginning }];
 }
 
-/** A record that several sources have is yielded once. */
+/** Merges sources that are in descending order. A record that several sources have is yielded once. */
 function* mergeDescending<Value>(
   sources: readonly Iterator<Value, undefined>[],
   compare: (a: Value, b: Value) => number,

@@ -7,12 +7,12 @@ import { Table, type TableOptions } from './table.ts';
 export type FullName = ScopedName & { readonly project: string };
 export type NameAtLevel = { readonly name: string; readonly project?: string };
 
-/** The name as commands and keys have it at the level of the cluster. */
+/** Returns a name as commands and keys have it at the level of the cluster. */
 export function nameAtLevel(state: ClusterPart, { name, project }: FullName): NameAtLevel {
   return clusterHas(state, 'namesPerProject') ? { name, project } : { name };
 }
 
-/** For `featuresOfFields` of a command that names a record. */
+/** Returns the `featuresOfFields` of a command that names a record. */
 export function featuresOfName({ project }: ScopedName): UsedFeatures {
   return [project !== undefined && 'namesPerProject'];
 }
@@ -31,19 +31,19 @@ export class ProjectTable<Name extends TableName, Value> extends Table<Name, str
     this.nameOf = (value) => options.nameOf(value);
   }
 
-  /** Without a project, it finds nothing if several projects use the name. */
+  /** Finds a record by name. A name without a project finds nothing if several projects use it. */
   find(name: ScopedName): Value | undefined {
     const key = this.#storedKey(name);
     return key === undefined ? undefined : this.get(key);
   }
 
-  /** The records with this name, in the order of their projects. */
+  /** Returns the records with this name, in the order of their projects. */
   named(name: string): readonly Value[] {
     const keys = [...(this.#keys.get(name) ?? [])].toSorted(([a], [b]) => (a < b ? -1 : 1));
     return keys.flatMap(([, key]) => this.get(key) ?? []);
   }
 
-  /** The key that the record has, or gets if it is new. */
+  /** Returns the key that a record has, or gets if it is new. */
   keyOf(state: ClusterPart, value: Value): string {
     const name = nameAtLevel(state, this.nameOf(value));
     return this.#storedKey(name) ?? scopedNameKey(name);

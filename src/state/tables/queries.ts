@@ -14,10 +14,12 @@ export function countsByState(state: ClusterState): Readonly<Record<HeapState, n
   return state.counts;
 }
 
-/** Groups of queued jobs (by queue, project, priority and demand) whose first job is compared. */
+/**
+ * The maximum number of classes of queued jobs (by queue, project, priority and demand) whose first jobs are compared.
+ */
 const OLDEST_CANDIDATES = 10_000;
 
-/** The queued job that was submitted first, or nearly the first where there are more groups than are compared. */
+/** Returns the queued job that was submitted first, or nearly the first if there are more classes than are compared. */
 export function oldestQueued(state: ClusterState, sees?: (project: string) => boolean): QueuedJob | null {
   return state.queue.oldest(OLDEST_CANDIDATES, sees);
 }
@@ -26,12 +28,12 @@ export function jobTotals(state: ClusterState): JobTotals {
   return state.cluster?.totals ?? NO_TOTALS;
 }
 
-/** Queues in which a job waits for a runner, and how many do. */
+/** Returns the queues in which jobs wait for a runner, each with the number of those jobs. */
 export function queuedByQueue(state: ClusterState): ReadonlyMap<string, { readonly size: number }> {
   return state.queue.queues;
 }
 
-/** Jobs assigned to or running at a runner. */
+/** Returns the jobs that are assigned to a runner or run there. */
 export function jobsOnRunner(state: ClusterState, runner: NodeId): ReadonlySet<JobId> {
   return state.allocations.get(runner)?.jobs ?? NONE;
 }
@@ -43,25 +45,28 @@ export function liveJobsOn(state: ClusterState, runner: NodeId): readonly LiveJo
   });
 }
 
-/** Room that no live attempt takes; below zero where a runner came back with less. */
+/**
+ * Returns the resources of a runner that no live attempt uses. They are negative if the runner came back with less, or
+ * while jobs borrow processors.
+ */
 export function freeOf(state: ClusterState, runner: NodeId): Resources {
   return state.allocations.get(runner)?.free ?? ZERO;
 }
 
-/** When the leader has to propose `clock`; null: nothing will be due. */
+/** Returns when the leader has to propose `clock`, or null if nothing will be due. */
 export function nextDue(state: ClusterState): Timestamp | null {
   if (state.followUpOrder.first() !== null) return 0;
   return state.due.first()?.at ?? null;
 }
 
-/** Up to `limit` schedules that the leader has to plan or fire by then, in the order in which they are due. */
+/** Returns up to `limit` schedules that the leader has to plan or fire by `at`, in the order in which they are due. */
 export function schedulesDue(state: ClusterState, at: Timestamp, limit: number): readonly Schedule[] {
   return state.schedulesDue.firstUntil(at, limit).flatMap(({ key }) => state.schedules.get(key) ?? []);
 }
 
 const NONE: ReadonlySet<JobId> = new Set();
 
-/** Whether the memory that the jobs of a queue request is also their limit. */
+/** Returns whether the memory that the jobs of a queue request is also their limit (`enforce`), or only reserved. */
 export function memoryRuleOf(
   state: Pick<ClusterState, 'cluster' | 'queues'>,
   queue: string,

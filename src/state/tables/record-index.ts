@@ -3,9 +3,9 @@ import { type Place, SortedKeys } from './sorted-keys.ts';
 export type IndexTerm = string | number;
 
 export interface IndexRule<Value> {
-  /** The term under which a record is found; null: the index does not have the record. */
+  /** Returns the term under which a record is found, or null if the index leaves the record out. */
   termOf(value: Value): IndexTerm | null;
-  /** The order of the records with one term. Keys decide ties, and the whole order if this is absent. */
+  /** Orders the records with one term. Keys decide ties, and decide the whole order if this function is absent. */
   compare?(a: Value, b: Value): number;
 }
 
@@ -53,7 +53,10 @@ export class RecordIndex<Value> {
     };
   }
 
-  /** Must be called before the table changes. Undefined: the record did not exist, or is gone. */
+  /**
+   * Updates the index, and must be called before the table changes. `before` is undefined for a new record, and `after`
+   * for a removed one.
+   */
   change(key: string, before: Value | undefined, after: Value | undefined): void {
     const from = before === undefined ? null : this.#rule.termOf(before);
     const to = after === undefined ? null : this.#rule.termOf(after);

@@ -22,24 +22,35 @@ export interface RunnerRecord {
   readonly labels: Readonly<Record<string, string>>;
   readonly state: 'ready' | 'draining' | 'lost';
   readonly registeredAt: Timestamp;
-  /** Starts that were declared lost and came back, the newest last. Absent: none did. */
+  /** The incarnations that were declared lost and came back, the newest last. It is absent if there are none. */
   readonly returned?: readonly Incarnation[];
-  /** Jobs whose attempts ended at an earlier start, and whose end is not reported yet. Absent: none. */
+  /**
+   * The jobs whose attempts ended at an earlier incarnation, and whose end is not reported yet. It is absent if there
+   * are none.
+   */
   readonly ended?: readonly JobId[];
   /**
-   * Its machine could not start an attempt, so it gets no jobs until its node has found that it can, and registers it
-   * again. Absent: it gets jobs.
+   * Present if the runner's machine could not start an attempt. The runner gets no jobs until its node has found that
+   * it can start them, and registers it again.
    */
   readonly paused?: { readonly since: Timestamp; readonly reason: string };
-  /** Its process ends or has ended as planned, so it gets no jobs until it is registered again. */
+  /**
+   * Present if the runner process ends or has ended as planned. The runner gets no jobs until it is registered again.
+   */
   readonly stopped?: { readonly since: Timestamp };
-  /** The silence after which its jobs have stopped, as its member is configured. Absent: hosted, or below level 3. */
+  /**
+   * The silence after which the runner's jobs have stopped, as its member is configured. It is absent for hosted
+   * runners, and below level 3.
+   */
   readonly lostAfterMs?: number;
-  /** It has registered with the label `android.exposed`, which means nothing below level 4. */
+  /** Whether the runner has registered with the label `android.exposed`, which means nothing below level 4. */
   readonly exposesDevices?: true;
-  /** Those that its labels announce. Absent: it has none, or chooses them itself, as all runners do below level 5. */
+  /**
+   * The devices that the runner's labels announce. It is absent if the runner has none or chooses them itself, as all
+   * runners do below level 5.
+   */
   readonly devices?: readonly OfferedDevice[];
-  /** With neither this nor `worker`, it is the runner of a member. */
+  /** Present for a hosted runner. A runner with neither this nor `worker` is that of a member. */
   readonly hosted?: HostedRunner;
   readonly worker?: WorkerRunner;
 }
@@ -49,15 +60,18 @@ export interface WorkerCredentialRecord {
   /** SHA-256 of the worker's token, hex. */
   readonly hash: string;
   readonly name: string;
-  /** The token of its pool. Absent: it came with the token of its machine. */
+  /** The token of the worker's pool. It is absent if the worker came with the token of its machine. */
   readonly token?: TokenId;
-  /** Absent: the cluster does not manage its machine. */
+  /** The name of the worker's machine, if the cluster manages it. */
   readonly machine?: string;
-  /** By which its machine may be recognised later. */
+  /** The addresses by which the worker's machine may be recognised later. */
   readonly addresses?: readonly string[];
-  /** The data folder and boot from which alone it may be used. Absent: the worker has not moved. */
+  /** The only data folder and boot from which the credential may be used. It is absent if the worker has not moved. */
   readonly place?: string;
-  /** When it is removed unless the worker has connected. Null: it has a runner. */
+  /**
+   * The time at which the credential is removed unless the worker has connected. It is null once the worker has a
+   * runner.
+   */
   readonly expiresAt: Timestamp | null;
 }
 
@@ -66,20 +80,23 @@ export interface NodeRecord {
   readonly addresses: readonly string[];
   readonly http: string | null;
   readonly version: string;
-  /** The kinds of the engines that its configuration enables, by name. Absent: none. */
+  /** The kinds of the engines that the member's configuration enables, by name. It is absent if there are none. */
   readonly engines?: Readonly<Record<string, DriverKind>>;
-  /** The labels that workers on its machine have. Only a member with engines announces them. */
+  /** The platform labels of workers on the member's machine. Only a member with engines announces them. */
   readonly platform?: { readonly os: string; readonly arch: string };
-  /** What a user wants it to be; the leader changes the membership accordingly. Absent: the leader decides. */
+  /** The role that a user has requested, to which the leader changes the membership. Without it, the leader decides. */
   readonly desiredRole?: DesiredRole;
 }
 
-/** `voter`: as soon as it can; then the request is removed. `learner`: never a voter. `leave`: no longer a member. */
+/**
+ * A role that a user requests for a member. `voter` makes it a voter as soon as possible, and the request is then
+ * removed. `learner` keeps it from ever voting, and `leave` ends its membership.
+ */
 export type DesiredRole = 'voter' | 'learner' | 'leave';
 
 /** A node that was removed permanently: what it still sends is refused, and it cannot come back under this id. */
 export interface RemovedRecord {
-  /** The log index that removed it. */
+  /** The index of the log entry that removed the node. */
   readonly index: number;
 }
 
@@ -87,13 +104,18 @@ export interface RemovedRecord {
 export interface VoterPolicy {
   /** Learners become voters until there are this many. */
   readonly voters: number;
-  /** Milliseconds of silence; `automatic`: a default if more than three nodes vote, otherwise never. */
+  /**
+   * The silence in milliseconds after which a voter is replaced. `automatic` means a default time if more than three
+   * nodes vote, and otherwise never.
+   */
   readonly replaceDead: number | 'automatic' | 'never';
 }
 
 /** When the leader raises the level of the cluster without being asked. */
 export interface UpgradePolicy {
-  /** Milliseconds since all members support a higher level. Until then, they can be downgraded. */
+  /**
+   * The delay in milliseconds after all members support a higher level. Until it has passed, they can be downgraded.
+   */
   readonly after: number | 'never';
 }
 
@@ -101,20 +123,23 @@ export interface TokenRecord {
   readonly id: TokenId;
   readonly name: string;
   readonly hash: string;
-  /** In the whole cluster. */
+  /** The scopes that the token has in the whole cluster. */
   readonly scopes: readonly Scope[];
-  /** In some projects. Absent: none. */
+  /** The rights that the token has only in some projects, if any. */
   readonly grants?: readonly Grant[];
-  /** The token with which it was created. Absent: none, or it was created at level 1. */
+  /** The token with which this one was created. It is absent if there was none, and for tokens from level 1. */
   readonly createdWith?: TokenId;
-  /** The first of the tokens that it has replaced by rotation. Absent: none. */
+  /** The first of the tokens that this one has replaced by rotation, if any. */
   readonly firstId?: TokenId;
-  /** The identity provider whose identity token was exchanged for it. Absent: none. */
+  /** The identity provider whose identity token was exchanged for this token, if any. */
   readonly provider?: string;
   readonly expiresAt: Timestamp | null;
-  /** It is for hosted runners, and for nothing else. Absent: it is for clients. */
+  /** Present if the token is for hosted runners, and then it serves nothing else. */
   readonly runners?: RunnerTerms;
-  /** It is for registering workers, and for nothing else. `used`: by so many ever. `present`: those that remain. */
+  /**
+   * Present if the token is for registering workers, and then it serves nothing else. `used` counts all workers that it
+   * ever admitted, and `present` those that remain.
+   */
   readonly workers?: WorkerTerms & { readonly used: number; readonly present: number };
 }
 
@@ -123,14 +148,17 @@ export interface JoinTokenRecord {
   readonly hash: string;
   readonly uses: number;
   readonly usedBy: readonly NodeId[];
-  /** Absent: the cluster itself, a client without a token, or a token that was revoked since. */
+  /**
+   * The token with which this one was created. It is absent if the creator was the cluster itself, a client without a
+   * token, or a token that was revoked since.
+   */
   readonly createdWith?: TokenId;
   readonly expiresAt: Timestamp;
 }
 
 /**
- * What was created under a client's key: a job or a group, where `bodyHash` distinguishes a repeated request from
- * another one; or the accepted lines of a batch, as ranges, whose ids count from `batch`.
+ * What was created under a client's key. For a job or a group, `bodyHash` distinguishes a repeated request from another
+ * one. For a batch, `lines` has the accepted lines as ranges, and their ids count from `batch`.
  */
 export type IdempotencyRecord = (
   | ({ readonly job: JobId } & Hashed)
@@ -138,7 +166,7 @@ export type IdempotencyRecord = (
   | { readonly batch: JobId; readonly lines: readonly number[] }
 ) & {
   readonly expiresAt: Timestamp;
-  /** Whose share of `idempotencyKeys` it uses. Absent: it was stored below level 3. */
+  /** The project whose share of `idempotencyKeys` the key uses. It is absent in records from below level 3. */
   readonly project?: string;
 };
 
@@ -154,23 +182,23 @@ export interface ProposerRecord {
   readonly floor: number;
   /** Applied sequences above the floor: first, last, first, last, …, ascending and never adjacent. */
   readonly applied: readonly number[];
-  /** Those of them in which a command was refused, ascending. The refusals themselves are not kept. */
+  /** The applied sequences in which a command was refused, ascending. The refusals themselves are not kept. */
   readonly refusing: readonly number[];
   /** Whether proposals up to this sequence had refusals is no longer known. */
   readonly refusingFloor: number;
-  /** The log index of its newest proposal. */
+  /** The log index of the proposer's newest proposal. */
   readonly index: number;
 }
 
 /** A job that was revived and is final again: an older record of it must not revive it again. */
 export interface RevivedRecord {
-  /** The log index that made it final. */
+  /** The index of the log entry that made the job final. */
   readonly index: number;
 }
 
 /**
- * Work that one event causes for many jobs, which later entries do in parts. `after`: the sequence of the last job that
- * is done.
+ * Work that one event causes for many jobs, and that later entries do in parts. `after` is the sequence of the last job
+ * that is done.
  */
 export type FollowUpRecord =
   | {
@@ -221,19 +249,19 @@ export interface LeasedPermitsRecord {
   readonly until: Timestamp;
 }
 
-/** The settings of a queue. One without a record has the defaults. */
+/** The settings of a queue. A queue without a record has the defaults. */
 export interface QueueRecord extends QueueSettings {
-  /** The log index of the entry that last changed it. */
+  /** The index of the log entry that last changed the settings. */
   readonly index: number;
 }
 
-/** The settings of a project. One without a record has the defaults. */
+/** The settings of a project. A project without a record has the defaults. */
 export interface ProjectRecord extends ProjectSettings {
-  /** The log index of the entry that last changed it. */
+  /** The index of the log entry that last changed the settings. */
   readonly index: number;
 }
 
-/** One record, of the whole cluster. */
+/** The single record with the values of the whole cluster. */
 export interface ClusterRecord {
   readonly clusterId: string;
   readonly auth: 'required' | 'loopbackOpen';
@@ -241,29 +269,38 @@ export interface ClusterRecord {
   readonly clock: Timestamp;
   /** How many submissions and revivals were ever accepted. */
   readonly submissions: number;
-  /** Absent: nothing was counted yet. */
+  /** The counts of jobs. They are absent until something was counted. */
   readonly totals?: JobTotals;
-  /** Absent: the default. */
+  /** The voter policy, unless the cluster has the default one. */
   readonly voterPolicy?: VoterPolicy;
-  /** What the members may write (cluster-level.ts). Absent: 1. */
+  /** The level, which says what the members may write (cluster-level.ts). The default is 1. */
   readonly level?: number;
-  /** Absent: the default. */
+  /** The upgrade policy, unless the cluster has the default one. */
   readonly upgradePolicy?: UpgradePolicy;
-  /** How other systems name this cluster when they check the identity of its jobs. Absent: jobs have none. */
+  /**
+   * The URL by which other systems know this cluster when they check the identity of its jobs. Without it, jobs have no
+   * identity.
+   */
   readonly issuerUrl?: string;
-  /** The state of the limit on how fast lost attempts are queued again (lost-attempts.ts). Absent: none were lost. */
+  /**
+   * The state of the limit on how fast lost attempts are queued again (lost-attempts.ts). It is absent if none were
+   * lost.
+   */
   readonly lostPace?: Timestamp;
-  /** The log index of the last entry that purged jobs which had stored something. Absent: none has. */
+  /** The index of the last log entry that purged jobs which had stored something, if any has. */
   readonly purgedAt?: number;
-  /** The default for queues without this setting. Absent: `enforce` from level 2 on. */
+  /** The rule for memory in queues without that setting. If it is absent, the rule is `enforce` from level 2 on. */
   readonly memory?: 'reserve';
-  /** The images from before this time may have been pulled until then. Absent: every pull was recorded. */
+  /**
+   * The time since which pulls of images are recorded. Older images may have been pulled until then. It is absent if
+   * every pull was recorded.
+   */
   readonly pullsRecordedSince?: Timestamp;
-  /** The ends of the audit log. Absent: it is empty. */
+  /** The ends of the audit log's chains. They are absent while the audit log is empty. */
   readonly audit?: AuditEnds;
-  /** Absent: the cluster key was never rotated. */
+  /** The rotations of the cluster key. They are absent if the key was never rotated. */
   readonly keys?: KeysRecord;
-  /** Privileged workers that have just left (restarting-workers.ts). Absent: none. */
+  /** The privileged workers that have just left, if any (restarting-workers.ts). */
   readonly restarting?: readonly RestartingWorker[];
 }
 
@@ -273,21 +310,24 @@ export interface RestartingWorker extends Required<Pick<RunnerRecord, 'total' | 
 
 /** The rotations of the cluster key. The keys themselves are never in the state. */
 export interface KeysRecord {
-  /** How many were begun. */
+  /** The number of rotations that were begun. */
   readonly rotations: number;
-  /** Of the last one. */
+  /** The phase of the last rotation. */
   readonly phase: 'distributing' | 'switching' | 'closing' | 'done';
-  /** The newest key that all members have. Absent: the first one. */
+  /** The id of the newest key that all members have. It is absent while that is the first key. */
   readonly keyId?: string;
-  /** The oldest first. */
+  /** The retired keys, the oldest first. */
   readonly retired: readonly RetiredKey[];
-  /** These are kept until then even without attempts and machines. Absent: no rotation has ended. */
+  /**
+   * The time until which the retired keys are kept even if no attempt or machine needs them. It is absent until a
+   * rotation has ended.
+   */
   readonly keptUntil?: Timestamp;
 }
 
 export interface RetiredKey {
   readonly id: string;
-  /** It is valid for the attempts and machines that began until then. */
+  /** The time of the retirement. The key stays valid for the attempts and machines that began until then. */
   readonly at: Timestamp;
 }
 
@@ -298,7 +338,7 @@ export type LogRecord = LogExtent & LogPlace;
 type LogPlace = { readonly blob: string } | { readonly bytes: string };
 
 interface LogExtent {
-  /** Its offset in the archive. */
+  /** The offset of the log in the archive. */
   readonly at: number;
   readonly times: number;
   readonly stdout: number;
@@ -329,13 +369,14 @@ function followUpSubject(record: FollowUpRecord): string {
   }
 }
 
-/** The key of the record that says where the log of an attempt lies. */
+/** Returns the key of the record that says where the log of an attempt lies. */
 export function logKey(job: JobId, attempt: number): string {
   return `${job}/${attempt}`;
 }
 
 /**
- * The same of what another machine had copied of it, which may lack the end: both records stay, whichever comes first.
+ * Returns the key of the record for another machine's copy of a log, which may lack the end. Both records stay,
+ * whichever comes first.
  */
 export function copiedLogKey(job: JobId, attempt: number): string {
   return `${logKey(job, attempt)}/copy`;

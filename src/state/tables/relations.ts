@@ -31,27 +31,27 @@ export class Relations {
   readonly #scheduled = new RunsByKey<string>();
   readonly #semaphores = new Map<string, Semaphore<WaitingJob>>();
 
-  /** @param groups their `maxRunning` is the capacity of their semaphores */
+  /** @param groups the groups, whose `maxRunning` is the capacity of their semaphores */
   constructor(groups: ReadonlyMap<GroupId, Group>) {
     this.#groups = groups;
   }
 
-  /** Jobs that wait for this job to be final. */
+  /** Returns the jobs that wait for this job to be final. */
   dependentsOf(job: JobId): JobsInOrder {
     return this.#dependents.get(job);
   }
 
-  /** All jobs that others wait for. */
+  /** Returns all jobs that others wait for. */
   awaited(): Iterable<JobId> {
     return this.#dependents.keys();
   }
 
-  /** Children that are cancelled with the job. */
+  /** Returns the children that are cancelled with the job. */
   childrenOf(job: JobId): JobsInOrder {
     return this.#children.get(job);
   }
 
-  /** Includes detached children. */
+  /** Returns the number of a job's unfinished children, including detached ones. */
   countChildrenOf(job: JobId): number {
     return this.#children.get(job).size + this.#detached.get(job).size;
   }
@@ -60,7 +60,10 @@ export class Relations {
     return this.#members.get(group);
   }
 
-  /** Jobs that a schedule submitted. @param schedule `scopedNameKey` of its name: without a project, in all projects */
+  /**
+   * Returns the unfinished jobs that a schedule submitted.
+   * @param schedule the `scopedNameKey` of its name. A name without a project finds the jobs in all projects
+   */
   scheduledBy(schedule: string): JobsInOrder {
     return this.#scheduled.get(schedule);
   }
@@ -69,7 +72,10 @@ export class Relations {
     return this.#semaphores;
   }
 
-  /** The semaphores for jobs of this plan, read-only: one that no job has reached yet is not stored. */
+  /**
+   * Returns the semaphores for jobs of this plan. The caller must not change them, because a semaphore that no job has
+   * reached yet is not stored.
+   */
   passagesOf(plan: JobPlan): readonly Passage[] {
     const keys = this.keysOf(plan);
     if (keys === NO_KEYS) return NO_PASSAGES;
@@ -79,7 +85,7 @@ export class Relations {
     }));
   }
 
-  /** The semaphore that the job waits for; null: none. */
+  /** Returns the semaphore that a job waits for, or null if it waits for none. */
   semaphoreOf(job: WaitingJob): Semaphore<WaitingJob> | null {
     const waitsAt = semaphoreKeyOf(job, this.keysOf(job.plan));
     return waitsAt === null ? null : this.#semaphore(waitsAt);
@@ -100,7 +106,7 @@ export class Relations {
     if (job.state === 'waiting') this.semaphoreOf(job)?.wait(job);
   }
 
-  /** The reverse of `enter`. */
+  /** Removes a job from all relations. This is the reverse of `enter`. */
   leave(job: UnfinishedJob): void {
     const { plan, sequence, schedule } = job;
     if (plan.parent !== null) this.#siblingsOf(plan).delete(plan.parent, sequence);
@@ -129,7 +135,10 @@ export class Relations {
     });
   }
 
-  /** Some dependencies of the job are met, and nothing else changes. The cost does not depend on how many are left. */
+  /**
+   * Records that some dependencies of a job are met, while nothing else changes. The cost does not depend on how many
+   * are left.
+   */
   meet(before: UnmetJob, { missing }: UnmetJob): void {
     let kept = 0;
     for (const on of before.missing) {
@@ -172,7 +181,7 @@ function semaphoreKeyOf(job: WaitingJob, keys: readonly SemaphoreKey[]): Semapho
   return keys.find(({ why }) => why === job.why) ?? null;
 }
 
-/** The number of its semaphores that a job has acquired. */
+/** Returns the number of its semaphores that a job has acquired. */
 function passed(job: UnfinishedJob, keys: readonly SemaphoreKey[]): number {
   if (job.state !== 'waiting') return keys.length;
   return Math.max(

@@ -10,7 +10,10 @@ import type { ClusterState } from './state.ts';
  */
 
 const RESTART_MS = 5 * 60 * 1000;
-/** They are part of the cluster's record, which is written often. */
+/**
+ * The number of workers that are remembered. It is small because they are part of the cluster's record, which is
+ * written often.
+ */
 const REMEMBERED_MAX = 16;
 
 export function expectRestart(state: ClusterState, { total, labels, worker }: RunnerRecord, now: Timestamp): void {

@@ -12,7 +12,10 @@ interface NamedSecret {
 
 const NONE: never[] = [];
 
-/** All secrets that a job uses, also those that only its machine sees, such as the credentials of its images. */
+/**
+ * Returns all secrets that a job uses, including those that only its machine sees, such as the credentials of its
+ * images.
+ */
 export function secretsOf({ secrets = NONE, image, services: given }: JobSpec): readonly NamedSecret[] {
   if (secrets === NONE && image === undefined && given === undefined) return NONE;
   // A malformed spec in the log is refused only later.
@@ -36,7 +39,10 @@ interface Parent extends Pick<JobSpec, 'secrets'> {
   readonly inCi?: Job['inCi'] | undefined;
 }
 
-/** A job with access to its project may use its secrets, but not read the variables of other jobs through them. */
+/**
+ * Refuses a child that names private variables which its parent lacks. A job with access to its project may use the
+ * project's secrets, but must not read the variables of other jobs through them.
+ */
 export function refusePrivateSecrets({ secrets = [], inCi }: Parent, child: JobSpec): Refusal | null {
   const lacking = secretsOf(child).filter(({ name }) => !secrets.includes(name));
   const other = lacking.find(({ name }) => PRIVATE_SECRET.test(name));

@@ -5,11 +5,11 @@ const CHUNK_KEYS = 512;
 export type Place<Key> = (key: Key) => boolean;
 
 /**
- * Keys in an order that only the caller knows. Unlike a `SortedRun`, this class stores nothing beside each key, so an entry
- * takes about ten bytes. The keys must not change during an iteration.
+ * Keys in an order that only the caller knows. Unlike a `SortedRun`, this class stores nothing beside each key, so an
+ * entry takes about ten bytes. The keys must not change during an iteration.
  */
 export class SortedKeys<Key> {
-  /** No chunk is empty. */
+  /** The keys in order, divided into chunks. No chunk is empty. */
   #chunks: Key[][];
   #size = 1;
 

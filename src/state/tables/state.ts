@@ -19,24 +19,25 @@ import { Relations } from './relations.ts';
 import { Table } from './table.ts';
 import { type StateTable, Tables } from './tables.ts';
 
+/** The states of the jobs that are kept in memory. */
 export type HeapState = 'waiting' | 'queued' | 'assigned' | 'running';
 
 /** What one runner holds, derived from the jobs. */
 export interface Allocation {
   record: RunnerRecord;
-  /** Derived from the id, so that all nodes order equal runners in the same way. */
+  /** A number that is derived from the runner's id, so that all nodes order equal runners in the same way. */
   readonly tieBreaker: number;
   /**
-   * The total without the resources of its live attempts; successors have none yet. It is negative if the runner
-   * returned with less, or while jobs borrow processors.
+   * The runner's total minus the resources of its live attempts, among which successors have none yet. It is negative
+   * if the runner returned with less, or while jobs borrow processors.
    */
   free: Resources;
   readonly jobs: Set<JobId>;
-  /** The number of its attempts that started on a loan. Absent: 0. */
+  /** The number of the runner's attempts that started on a loan. The default is 0. */
   borrowers?: number;
-  /** Only of workers. */
+  /** The jobs that share the machine. Only workers have this field. */
   readonly neighbours?: Neighbours;
-  /** Queued jobs for which room is being made here. Absent: none. */
+  /** The queued jobs for which room is being made here. It is absent if there are none. */
   claims?: Map<JobId, QueuedJob>;
 }
 
@@ -60,27 +61,27 @@ export class ClusterState extends Tables {
   cluster: ClusterRecord | null = null;
   readonly jobs = new Map<JobId, UnfinishedJob>();
   readonly allocations = new Map<NodeId, Allocation>();
-  /** Those of members and workers. Hosted runners are not in it, because they request their jobs. */
+  /** The allocations of members and workers. Hosted runners are left out, because they request their jobs. */
   readonly runnerIndex = new RunnerIndex<Allocation>();
-  /** The same as a list, for random choices. */
+  /** The allocations of `runnerIndex` as a list, for random choices. */
   readonly allocationList = this.runnerIndex.list;
   /** Runners that could hold recent submissions, the latest first. Each replica has its own. */
   readonly recentlyFound: NodeId[] = [];
   readonly warmRunners = new WarmRunners();
   /** The runners of the attempts that are being cancelled or preempted. */
   readonly stopping = new Map<JobId, Allocation>();
-  /** From a job with a live attempt to the job that takes over its room. */
+  /** For each live attempt with a successor, the job that takes over its room, by the id of the attempt's job. */
   readonly successors = new Map<JobId, JobId>();
   readonly queue = new JobQueue();
   readonly use = new QueueUse(this);
   readonly projectUse = new ProjectUse();
   readonly holdings = noHoldings();
   readonly turns = new TurnOrder(this);
-  /** The kind is the table of the record that is due, or `claim` for the claim of a job. */
+  /** The times at which records are due. The kind is the record's table, or `claim` for the claim of a job. */
   readonly due = new DueTimes<StateTable | 'claim'>();
   readonly relations = new Relations(this.groups);
   readonly nested = new NestedJobs(this.jobs);
-  /** From a share key to the unfinished job that was submitted under it. */
+  /** The unfinished job that was submitted under each share key. */
   readonly shared = new Map<string, JobId>();
   /** The follow-ups in the order in which they are carried out. */
   readonly followUpOrder = new DueTimes();
@@ -108,12 +109,14 @@ export class ClusterState extends Tables {
   }
 }
 
-/** The settings of a queue, or the defaults. */
+/** Returns the settings of a queue, or the defaults. */
 export function settingsOf({ queues }: Pick<ClusterState, 'queues'>, queue: string): QueueSettings {
   return queues.get(queue) ?? DEFAULT_QUEUE;
 }
 
-/** The settings of a project itself, or the defaults. Those of the projects that contain it count too. */
+/**
+ * Returns the settings of a project itself, or the defaults. The settings of the projects that contain it apply too.
+ */
 export function projectSettingsOf({ projects }: Pick<ClusterState, 'projects'>, project: string): ProjectSettings {
   return projects.get(project) ?? DEFAULT_PROJECT;
 }

@@ -86,7 +86,7 @@ export class TableChanges {
     else keys.add(key);
   }
 
-  /** @returns each changed record once, as it now is */
+  /** Completes the tables, and returns each changed record once, with its final value. */
   protected finishTables(): StateRecord[] {
     for (const table of this.state.tables.values()) {
       const keys = this.#touched.get(table.name);
@@ -101,7 +101,10 @@ export class TableChanges {
     if (newest !== undefined) this.#keepNewest(table, touched, newest);
   }
 
-  /** Within one entry, records are ordered by key, because that is their order after a reload. */
+  /**
+   * Drops the oldest records of a table beyond its limit. The records of one entry are ordered by key, because that is
+   * their order after a reload.
+   */
   #keepNewest(table: Table<StateTable, string, unknown>, touched: ReadonlySet<string>, limit: number): void {
     for (const key of [...touched].toSorted()) {
       const value = table.get(key);

@@ -62,7 +62,7 @@ export const TABLE_PREFIXES = {
   ...Object.fromEntries(Object.keys(NAMED).map((name) => [name, `{${name}}`])),
 } as Readonly<Record<TableName, string>>;
 
-/** The lowest level of the cluster at which the records of a table may be written. */
+/** Returns the lowest level of the cluster at which the records of a table may be written. */
 export function levelOfTable(name: TableName): number {
   if (!Object.hasOwn(NAMED, name)) return FIRST_LEVEL;
   const level = FEATURES[NAMED[name as keyof typeof NAMED]];

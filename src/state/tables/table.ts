@@ -7,15 +7,18 @@ import { levelOfTable, type TableName } from './table-names.ts';
 
 /** What follows from a record of a table. All of it is derived when a record is put and when it is loaded. */
 export interface TableOptions<Key, Value> {
-  /** When the leader's `clock` command removes the record; null: never. */
+  /** Returns when the leader's `clock` command removes the record, or null if it never does. */
   expiresAt?(value: Value): Timestamp | null;
-  /** What is reported of each change of a record. A null value: it is gone. */
+  /** Returns the event for a change of a record. The value is null if the record was removed. */
   event?(key: Key, value: Value | null): ChangeEvent;
-  /** `entry`: only once for each entry of the log, with the record as it is at the end of the entry. */
+  /**
+   * With `entry`, the event is reported only once for each entry of the log, with the record as it is at the end of the
+   * entry.
+   */
   readonly eventPer?: 'change' | 'entry';
-  /** How many of the records that were put last are kept. Each needs the log `index` at which it was put. */
+  /** The number of most recently put records that are kept. Each record needs the log `index` at which it was put. */
   readonly newest?: number;
-  /** The limits that all projects share and that its records count towards. */
+  /** The limits that all projects share and that the table's records count towards. */
   readonly counts?: readonly Counting<Value>[];
   /** Whether the table grows with history, so that it must not fill the memory of a member. */
   readonly isHistory?: boolean;
@@ -25,9 +28,9 @@ export interface TableOptions<Key, Value> {
 
 /** The records of one kind, by key. Only a `ChangeSet` and the loading of a state change them. */
 export class Table<Name extends TableName, Key extends string, Value> extends Map<Key, Value> {
-  /** It is stored in keys and compared between members, so it must never change. */
+  /** The name of the table. It is stored in keys and compared between members, so it must never change. */
   readonly name: Name;
-  /** The lowest level of the cluster at which its records may be written. */
+  /** The lowest level of the cluster at which the table's records may be written. */
   readonly level: number;
   readonly options: TableOptions<Key, Value>;
   readonly #indexes: Pick<RecordIndex<unknown>, 'change' | 'clear'>[] = [];
@@ -50,7 +53,9 @@ export class Table<Name extends TableName, Key extends string, Value> extends Ma
     return Object.assign(this, { by: Object.fromEntries(indexes) as Record<Index, RecordIndex<Value>> });
   }
 
-  /** Returns the form in which a record is put into the table. Tables with indexes grow with history, so memory counts. */
+  /**
+   * Returns the form in which a record is put into the table. Tables with indexes grow with history, so memory counts.
+   */
   compact(key: Key, value: Value): { readonly key: Key; readonly value: Value } {
     if (this.#indexes.length === 0) return { key, value };
     const earlier = this.get(key);

@@ -43,7 +43,10 @@ import { TokenTable } from './token-table.ts';
 
 /** How long an expired token is kept, so that its holder learns why it is refused. */
 const EXPIRED_TOKEN_KEPT_MS = 24 * 60 * 60 * 1000;
-/** Pipelines exchange many identity tokens, and their tokens are of no use later. */
+/**
+ * How long an expired token of a login is kept. Pipelines exchange many identity tokens, and their tokens are of no use
+ * later.
+ */
 const EXCHANGED_TOKEN_KEPT_MS = 60 * 60 * 1000;
 /** How long a lost hosted runner is listed. Fleets replace their machines, which then come under new names. */
 const LOST_RUNNER_KEPT_MS = 24 * 60 * 60 * 1000;
@@ -151,7 +154,7 @@ export class Tables {
   readonly signingKeys = new Table<'signingKey', string, SigningKey>('signingKey', {
     expiresAt: ({ until }) => until,
   });
-  /** Each has at most one record. */
+  /** This table and the next two have at most one record each. */
   readonly lastBackups = new Table<'lastBackups', string, LastBackups>('lastBackups');
   readonly backupSchedules = new Table<'backupSchedule', string, BackupSchedule>('backupSchedule');
   readonly buckets = new Table<'bucket', string, BucketRecord>('bucket');
@@ -173,24 +176,27 @@ export type RecordOf<OneTable> = OneTable extends { get(key: never): infer Value
 
 /** The records of every table of the core, those included that are not in `Tables`. */
 export type CoreRecords = RecordsOf<Tables> & {
-  /** One record, of the whole cluster. */
+  /** The single record with the values of the whole cluster. */
   readonly cluster: ClusterRecord;
   /** Final jobs are not in memory. */
   readonly job: Job;
-  /** Not in memory, and removed with the job. Key: see `logKey`. */
+  /** The location of an attempt's log. It is not in memory, and is removed with the job. Key: see `logKey`. */
   readonly log: LogRecord;
-  /** Not in memory. Key: see `auditKey`. */
+  /** An entry of the audit log. It is not in memory. Key: see `auditKey`. */
   readonly audit: AuditEntry;
 };
 export type StateTables = CoreRecords & RecordsOf<ValuesOf<LayerTables>>;
 export type StateTable = keyof StateTables;
 
-/** A record as it now is; null: it is gone. */
+/** A record with its current value, which is null if the record was removed. */
 export type StateRecord<Name extends StateTable = StateTable> = {
   readonly [One in Name]: { readonly table: One; readonly key: string; readonly value: StateTables[One] | null };
 }[Name];
 
-/** A program that continued would leave out these records. @throws Rejection `wrongVersion` */
+/**
+ * Stops at a table whose layer this program lacks, because a program that continued would leave out its records.
+ * @throws Rejection `wrongVersion`
+ */
 export function throwWithoutLayer(table: string): never {
   throw new Rejection('wrongVersion', `the state has records of the table ${table}, whose layer this program lacks`);
 }

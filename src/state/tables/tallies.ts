@@ -20,13 +20,13 @@ export class JobTally {
   #started = 0;
   readonly #ended = new Map<FinalState, number>();
 
-  /** @param before null for a new job */
+  /** Counts the change of a job. `before` is null for a new job. */
   count(before: Job | null, after: Job): void {
     if (isFinal(after)) this.#ended.set(after.state, (this.#ended.get(after.state) ?? 0) + 1);
     if (countStartedAttempts(after) > (before === null ? 0 : countStartedAttempts(before))) this.#started += 1;
   }
 
-  /** @returns the same object when nothing was counted */
+  /** Returns the totals with this entry's counts added, or the same object if nothing was counted. */
   addTo(totals: JobTotals): JobTotals {
     if (this.#started === 0 && this.#ended.size === 0) return totals;
     const ended = { ...totals.ended };
@@ -35,7 +35,10 @@ export class JobTally {
   }
 }
 
-/** A successor counts once it has resources or has ended: until then it may be handed back. */
+/**
+ * Returns the number of a job's attempts that have started. A successor counts once it has resources or has ended,
+ * because until then it may be handed back.
+ */
 function countStartedAttempts(job: Job): number {
   const hasRoom = (job.state === 'assigned' || job.state === 'running') && job.current.takesOverFrom === undefined;
   return job.past.length + (hasRoom ? 1 : 0);
@@ -45,7 +48,7 @@ function countStartedAttempts(job: Job): number {
 export class StorageTally {
   readonly #changes = new Map<string, StoredBytes>();
 
-  /** @param before null for a new job */
+  /** Counts what the newly ended attempts of a job have stored. `before` is null for a new job. */
   count(before: Job | null, { past, plan }: Job): void {
     const known = before?.past.length ?? 0;
     if (past.length > known) this.#add(plan.project, storedBy(past.slice(known)));
@@ -55,7 +58,7 @@ export class StorageTally {
     this.#add(project, { files: -files, logs: -logs });
   }
 
-  /** @returns the changed sums; null: nothing is stored any more */
+  /** Yields the new sum of each changed project, or null if the project stores nothing any more. */
   *addTo(stored: ReadonlyMap<string, StoredBytes>): Generator<readonly [string, StoredBytes | null]> {
     for (const [project, change] of this.#changes) {
       const { files, logs } = plus(stored.get(project) ?? NOTHING_STORED, change);

@@ -4,7 +4,7 @@ import { Table } from './table.ts';
 
 /** The tokens of clients, which can also be found by the id that they had before they were rotated. */
 export class TokenTable extends Table<'token', TokenId, TokenRecord> {
-  /** By `firstId`. */
+  /** The ids of the tokens that have replaced a token, by its `firstId`. */
   readonly #successors = new Map<TokenId, Set<TokenId>>();
 
   override set(id: TokenId, token: TokenRecord): this {
@@ -20,7 +20,10 @@ export class TokenTable extends Table<'token', TokenId, TokenRecord> {
     return super.delete(id);
   }
 
-  /** Of a token and those that have replaced it, which all have the same rights, the one that is valid longest. */
+  /**
+   * Returns the token that is valid longest among a token and those that have replaced it, which all have the same
+   * rights.
+   */
   longestValid(firstId: TokenId): TokenRecord | undefined {
     const ids = [firstId, ...[...(this.#successors.get(firstId) ?? [])].toSorted()];
     let longest: TokenRecord | undefined;
