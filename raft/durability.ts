@@ -9,7 +9,7 @@ interface WriteInFlight {
 
 /**
  * Tracks which part of the log and of the hard state is durable while writes are in flight.
- * | Each write covers only the content that it wrote. When entries are truncated, every write in flight covers only the
+ * Each write covers only the content that it wrote. When entries are truncated, every write in flight covers only the
  * entries before them, even if the same index gets the same term again later. Otherwise the completion of the first
  * write in "write, truncate, write again" would be mistaken for that of the last (the ABA problem).
  */

@@ -77,7 +77,10 @@ function acknowledge(core: Core, to: NodeId, index: Index): void {
   });
 }
 
-/** Returns the last position where the logs may match, so that the leader can skip whole terms (end of paper §5.3). */
+/**
+ * Refuses an append. The response names the last position where the logs may match, so that the leader can skip whole
+ * terms (end of paper §5.3).
+ */
 function refuse(core: Core, append: Append): void {
   const hintIndex = core.log.lastIndexWithTermAtMost(append.prevLogIndex, append.prevLogTerm);
   core.send({

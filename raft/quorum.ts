@@ -12,7 +12,10 @@ export function reachedByQuorum(configuration: Configuration, valueOf: (voter: N
 
 export type ElectionResult = 'won' | 'lost' | 'pending';
 
-/** @param votes the response of each node, true for granted. Votes of non-voters do not count */
+/**
+ * Returns the result of an election so far. Votes of non-voters do not count.
+ * @param votes the response of each node, true for granted
+ */
 export function countVotes(configuration: Configuration, votes: ReadonlyMap<NodeId, boolean>): ElectionResult {
   const results = [countHalf(configuration.voters, votes)];
   if (configuration.outgoing.length > 0) results.push(countHalf(configuration.outgoing, votes));

@@ -152,7 +152,7 @@ export class Raft {
   get quietTicks(): number {
     const core = this.#core;
     const { state, options } = core;
-    // What the disk had at the start is handed out with the first step.
+    // The committed entries that were on disk at the start are returned by the first step.
     if (core.tick === 0) return 0;
     if (state.role === 'leader') {
       const { peers, heartbeatElapsed } = state.lead;
@@ -163,7 +163,7 @@ export class Raft {
     return Math.min(core.electionTimeout - core.electionElapsed - 1, oldestRead + options.electionTicks - core.tick);
   }
 
-  /** Null if the entry is compacted, or does not exist yet. */
+  /** Returns the term of an entry, or null if the entry is compacted or does not exist yet. */
   termAt(index: Index): Term | null {
     return this.#core.log.termAt(index);
   }
@@ -176,7 +176,7 @@ export class Raft {
     return { index, term, configuration: log.configurationAt(index) };
   }
 
-  /** Empty unless this node is the leader. */
+  /** Returns the progress of each peer. The list is empty unless this node is the leader. */
   progress(): readonly PeerProgress[] {
     const { state } = this.#core;
     if (state.role !== 'leader') return [];

@@ -100,7 +100,7 @@ export class ForwardedReads {
     return this.#asked.size;
   }
 
-  /** The tick at which the oldest of them was forwarded. */
+  /** The tick at which the oldest pending read was forwarded. */
   get oldestTick(): number | undefined {
     return this.#asked.values().next().value;
   }

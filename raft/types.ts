@@ -116,7 +116,10 @@ export type Message =
       readonly kind: 'readIndexResponse';
       readonly id: RequestId;
       readonly session: string;
-      /** Null: refused, because the receiver is not the leader or does not know the commit index yet. */
+      /**
+       * The index at which the read may be served. Null refuses the read, because the receiver is not the leader or
+       * does not know the commit index yet.
+       */
       readonly index: Index | null;
     })
   | (Envelope & { readonly kind: 'timeoutNow'; readonly expectedLastIndex: Index });
