@@ -25,7 +25,10 @@ export class ArchivedLogs {
     this.#blobs = blobs;
   }
 
-  /** Returns the same pieces as the machine that ran the job. @throws Rejection `notFound` without the blob; Fault */
+  /**
+   * Yields the same pieces as the machine that ran the job would.
+   * @throws Rejection `notFound` if the blob is missing; Fault
+   */
   async *read(log: LogRecord, query: ArchivedLogQuery, signal: AbortSignal): AsyncGenerator<LogPiece, void> {
     const { stream: wanted, from, maxBytes } = query;
     const streams: OutputStream[] = wanted === 'both' ? ['stdout', 'stderr'] : [wanted];
@@ -58,10 +61,13 @@ export class ArchivedLogs {
     }
   }
 
-  /** Returns the offsets of the last lines of each output. @throws as `read` */
+  /**
+   * Returns the offsets at which the last lines of each output begin.
+   * @throws as `read`
+   */
   async tail(log: LogRecord, lines: number): Promise<LogOffsets> {
     const find = async (stream: OutputStream): Promise<number> => {
-      const base = beginOf(log, stream);
+      const base = outputOffset(log, stream);
       return await findTail((start, end) => this.#bytes(log, base + start, base + end), log[stream], lines);
     };
     return { stdout: await find('stdout'), stderr: await find('stderr') };
@@ -74,7 +80,7 @@ export class ArchivedLogs {
     from: number,
     maxBytes: number | null,
   ): AsyncGenerator<Uint8Array, void> {
-    const base = beginOf(log, stream);
+    const base = outputOffset(log, stream);
     const end = Math.min(log[stream], from + (maxBytes ?? Infinity) + PIECE_BYTES);
     yield* this.#range(log, base + from, base + end);
   }
@@ -89,6 +95,7 @@ export class ArchivedLogs {
   }
 }
 
-function beginOf({ at, times, stdout }: LogRecord, stream: OutputStream): number {
+/** Returns the offset of an output in the archive, where a log is stored as its times, stdout and stderr. */
+function outputOffset({ at, times, stdout }: LogRecord, stream: OutputStream): number {
   return at + times + (stream === 'stdout' ? 0 : stdout);
 }

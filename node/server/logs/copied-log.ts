@@ -10,9 +10,9 @@ import {
 import { formatMark } from '../../platform/attempts/output-times.ts';
 import type { LogOffsets, LogPiece } from '../../runner/index.ts';
 
-/** The distance between recorded times, as a part of the time since the first one. It keeps their number small. */
+/** The least gap between two recorded times, as a fraction of the time since the first. It keeps their number small. */
 const TIMES_APART = 1 / 2048;
-/** More than times at that distance ever need. A sender can claim any times. */
+/** The most times that are recorded. Real times never reach this limit, but a sender can claim any times. */
 const TIMES_MAX = 65_536;
 
 /** A partial or complete copy of a log from another machine, in the same file layout. */
@@ -31,11 +31,15 @@ export class CopiedLog implements AttemptKey {
     this.#layout = layout;
   }
 
-  /** Finds what an earlier process of this node copied. @throws a system error */
+  /**
+   * Reads the sizes of what an earlier process of this node copied.
+   * @throws a system error
+   */
   async find(): Promise<void> {
     this.#sizes = { stdout: await sizeOf(this.#layout.stdout), stderr: await sizeOf(this.#layout.stderr) };
   }
 
+  /** The number of bytes that are copied of each output, which is where copying continues. */
   get from(): LogOffsets {
     return this.#sizes;
   }
@@ -44,7 +48,10 @@ export class CopiedLog implements AttemptKey {
     return this.#sizes.stdout + this.#sizes.stderr;
   }
 
-  /** @throws a system error */
+  /**
+   * Appends a piece to its output. A piece that does not continue the output replaces it.
+   * @throws a system error
+   */
   async add({ stream, at, data, offset }: LogPiece): Promise<void> {
     if (this.bytes === 0) await mkdir(this.#layout.root, { recursive: true, mode: OWN_FOLDER_MODE });
     const options = { mode: FILE_MODE };

@@ -13,11 +13,11 @@ import { type LogOwner, termsOf } from './log-terms.ts';
 export interface DurableEndsDependencies {
   readonly archives: LogArchives;
   readonly ownerOf: (attempt: AttemptKey) => Promise<LogOwner>;
-  /** False once its job is being cancelled. */
+  /** Returns false once the attempt's job is being cancelled. */
   readonly canSucceed: (attempt: AttemptKey) => boolean;
-  /** The level of the cluster. */
+  /** Returns the level of the cluster. */
   readonly level: () => number;
-  /** Milliseconds since the epoch. */
+  /** Returns the time in milliseconds since the epoch. */
   readonly now: () => number;
 }
 
@@ -32,28 +32,29 @@ interface Archived {
 export class DurableEnds {
   readonly #dependencies: DurableEndsDependencies;
   readonly #folder: string;
-  /** A report that is repeated does not archive a long log again. */
+  /** The archives of recent long logs, so that a repeated report does not archive its log again. */
   readonly #long = createLru<string, Promise<LogArchive>>(LOG_ARCHIVE_LIMITS.longLogs);
   readonly figures = { waiting: 0, archived: 0 };
 
-  /** @param folder of the logs, in the layout of the runner */
+  /** @param folder the folder of the logs, in the layout of the runner */
   constructor(dependencies: DurableEndsDependencies, folder: string) {
     this.#dependencies = dependencies;
     this.#folder = folder;
   }
 
-  /** Stores a long log ahead of `withLogs`, where it would delay other ends. Never rejects. */
+  /** Stores a long log ahead of `withLogs`, where it would delay other ends. The promise never rejects. */
   prepare(ending: Ending): Promise<unknown> | undefined {
+    // A failure is not cached, so `withLogs` tries again and reports it.
     return isLong(ending) ? this.#archiveAlone(ending).catch(() => {}) : undefined;
   }
 
   /**
-   * Returns the commands in their order, followed by those that record the logs of the ends among them. An end whose log
-   * could not be stored says so, and is no success; `LogArchiver` then keeps trying.
+   * Returns the commands in their order, followed by the commands that record the logs of the ends among them. If a log
+   * could not be stored, its end states that reason and does not count as a success. `LogArchiver` then keeps trying.
    * @throws Fault while the log of a success waits for members or for the bucket
    */
   async withLogs(commands: readonly Command[]): Promise<readonly Command[]> {
-    // A user may cancel a job because its success waits here.
+    // A user may cancel a job because its success is waiting here, so the log of such a success is not waited for.
     const ends = commands
       .filter(hasLog)
       .filter((one) => one.end.outcome !== 'succeeded' || this.#dependencies.canSucceed(one));
@@ -138,12 +139,15 @@ export class DurableEnds {
   }
 }
 
-/** Whether this is a log in the state that `LogArchiver` should still archive. */
+/** Whether the log is stored in the state and is so large that `LogArchiver` should move it to a blob. */
 export function movesToBlob(log: LogRecord | KeepLogCommand): boolean {
   return 'bytes' in log && log.times + log.stdout + log.stderr > LOG_ARCHIVE_LIMITS.stayingLogBytes;
 }
 
-/** The end of a lost attempt frees its job, and must not wait for anything. */
+/**
+ * Whether the command ends an attempt whose log must be stored first. A lost attempt is excluded, because its end frees
+ * the job and must not wait for anything.
+ */
 function hasLog(command: Command): command is EndedCommand {
   if (command.kind !== 'ended') return false;
   return command.startedAt !== null && command.end.silent !== true && command.end.outcome !== 'lost';

@@ -35,12 +35,12 @@ export interface LogArchiverOptions {
 }
 
 /**
- * Logs that wait to be archived, one archive at a time. An archive holds many logs, or a single one that is large or has
- * failed before.
+ * Logs that wait to be archived, one archive at a time. An archive holds many logs, or a single one that is large or
+ * has failed before.
  */
 interface Lane {
   readonly waiting: Map<string, AttemptKey>;
-  /** Attempts in one request. */
+  /** The most attempts in one archive request. */
   readonly batchSize: number;
   readonly backoff: Backoff;
   state: 'idle' | 'busy';
@@ -59,9 +59,9 @@ export class LogArchiver {
   readonly #small: Lane;
   readonly #large: Lane;
   readonly #stopped = new AbortController();
-  /** Ends the time in which logs are gathered. */
+  /** Aborting this ends the wait for further logs to share an archive. */
   readonly #flushing = new AbortController();
-  /** Whether more attempts ended than may wait. */
+  /** Whether attempts were dropped because the queue was full. Their logs are found on disk later. */
   #missed = false;
   #archived = 0;
 
@@ -89,14 +89,16 @@ export class LogArchiver {
     this.#flushing.abort();
   }
 
-  /** For a node that stops: archives the waiting logs without delay, and waits for at most this time. */
+  /**
+   * Archives the waiting logs without delay, and waits for them for at most `timeoutMs`. A stopping node calls this.
+   */
   async flush(timeoutMs: number): Promise<void> {
     this.#flushing.abort();
     const deadline = performance.now() + timeoutMs;
     while (this.figures.waiting > 0 && performance.now() < deadline) await sleep(FLUSH_POLL_MS);
   }
 
-  /** Must be called once the end of the attempt is committed. */
+  /** Queues the log of an attempt for archiving. It must be called once the end of the attempt is committed. */
   ended(attempt: AttemptKey): void {
     const { waiting } = this.#small;
     if (waiting.size >= this.#limits.waiting) this.#missed = true;
@@ -128,7 +130,7 @@ export class LogArchiver {
     if (this.#missed && lane === this.#small) void this.#findMissed();
   }
 
-  /** @returns the attempts that are done in this lane */
+  /** Archives the logs that need it, and returns the attempts that can leave this lane. */
   async #archive(waiting: readonly AttemptKey[]): Promise<readonly AttemptKey[]> {
     const { lacksLog, ownerOf } = this.#dependencies;
     const lacking = await Promise.all(waiting.map(lacksLog));
@@ -148,7 +150,7 @@ export class LogArchiver {
     return waiting.filter((attempt) => !later.has(attemptName(attempt)));
   }
 
-  /** @returns the attempts that did not fit */
+  /** Stores the logs in one archive, and returns the attempts that did not fit. */
   async #archiveTogether(attempts: readonly AttemptKey[], terms: LogTerms): Promise<readonly AttemptKey[]> {
     const { replica } = this.#member;
     const { archives } = this.#dependencies;
@@ -163,7 +165,10 @@ export class LogArchiver {
     return left;
   }
 
-  /** A full disk or a missing leader is temporary. A failure of one log must not delay the others. */
+  /**
+   * Handles a failed archive. A fault, such as a full disk or a missing leader, is temporary and is retried. After any
+   * other error the logs are tried one by one, so that a bad log does not delay the others.
+   */
   async #failed(lane: Lane, attempts: readonly AttemptKey[], error: unknown): Promise<void> {
     if (this.#stopped.signal.aborted) return;
     const { logger } = this.#member;
@@ -191,7 +196,7 @@ export class LogArchiver {
     this.#missed = false;
     try {
       await this.#member.replica.barrier();
-      // A runner that has never run a job has none.
+      // The folder does not exist if the runner has never run a job.
       const { folder } = this.#options;
       await mkdir(folder, { recursive: true, mode: OWN_FOLDER_MODE });
       for (const name of await readdir(folder)) {

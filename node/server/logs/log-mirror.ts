@@ -29,7 +29,7 @@ export interface LogMirrorDependencies {
     find(id: JobId): Promise<Job | null>;
     findLog(id: JobId, attempt: number): Promise<LogRecord | null>;
   };
-  /** Archives what was copied here. */
+  /** The archiver for the copies on this node. */
   readonly archiver: Pick<LogArchiver, 'ended' | 'stop'>;
   readonly disk: Pick<Disk, 'room'>;
 }
@@ -40,7 +40,7 @@ export interface LogMirrorOptions {
   readonly limits?: Partial<LogArchiveLimits>;
 }
 
-type Live = AttemptKey & { readonly runner: NodeId };
+type RemoteAttempt = AttemptKey & { readonly runner: NodeId };
 
 /**
  * Copies the logs of jobs that run on other machines and are assigned to this node, so that they can be read if the
@@ -87,6 +87,7 @@ export class LogMirror {
 
   /** Finds the copies of an earlier process of this node. */
   async #findCopies(): Promise<void> {
+    // The folder may not exist yet, and then there are no copies.
     const names = await readdir(this.#folder).catch(() => []);
     for (const key of names.flatMap((name) => parseAttemptName(name) ?? [])) await this.#openCopy(key).find();
   }
@@ -112,10 +113,10 @@ export class LogMirror {
    * Returns the running jobs of other machines whose logs this node copies. Jobs that started only recently are left
    * out.
    */
-  async #liveElsewhere(now: Timestamp): Promise<readonly Live[]> {
+  async #liveElsewhere(now: Timestamp): Promise<readonly RemoteAttempt[]> {
     const { self, replica } = this.#member;
     const { allocationList, jobs, runners, nodes } = replica.state;
-    const live: Live[] = [];
+    const live: RemoteAttempt[] = [];
     let scanned = 0;
     const candidates = [...nodes.keys()].filter((id) => id === self || runners.get(id)?.state !== 'lost');
     for (const { record, jobs: ids } of allocationList) {
@@ -191,7 +192,7 @@ export interface GrowingLog extends AttemptKey {
   readonly from: LogOffsets;
 }
 
-/** Bytes of one log in a response, limited so that a fast log leaves room for others. */
+/** The most bytes of one log in a response, so that a fast log leaves room for others. */
 const LOG_BYTES = 1024 * 1024;
 
 /** Answers the mirror of another member with the new output of these logs. Each frame names its log by position. */
@@ -208,13 +209,13 @@ export async function* readGrowth(
     const sizes = reader.sizes({ job, attempt });
     if (sizes.stdout === from.stdout && sizes.stderr === from.stderr) continue;
     const query = { stream: 'both', follow: false, tail: null, from } as const;
-    let ofLog = 0;
+    let logBytes = 0;
     for await (const piece of reader.read({ job, attempt }, query, signal)) {
       yield encodeGrowth(position, piece);
-      ofLog += piece.data.length;
-      if (ofLog >= LOG_BYTES) break;
+      logBytes += piece.data.length;
+      if (logBytes >= LOG_BYTES) break;
     }
-    bytesLeft -= ofLog;
+    bytesLeft -= logBytes;
     if (bytesLeft <= 0) return;
   }
 }
@@ -225,7 +226,10 @@ function encodeGrowth(position: number, { stream, at, data, offset }: LogPiece):
 
 const growth = z.tuple([count, z.enum(['stdout', 'stderr']), z.string(), z.instanceof(Uint8Array), count]);
 
-/** @throws as `decodeLogFrames` */
+/**
+ * Decodes the frames of `readGrowth`.
+ * @throws as `decodeLogFrames`
+ */
 export async function* decodeGrowth(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<{ readonly position: number; readonly piece: LogPiece }, void> {

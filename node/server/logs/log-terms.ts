@@ -2,10 +2,13 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { JobPlan } from '../../../src/jobs/plan.ts';
 import type { LogTerms } from '../../blobs/index.ts';
 
-/** What decides how the log of a job is stored. Undefined: the job is not kept any more. */
+/** The settings of a job that decide how its log is stored, or undefined if the job is no longer kept. */
 export type LogOwner = Pick<JobPlan, 'project' | 'retentionMs'> | undefined;
 
-/** An archive is kept as long as the last of its jobs, and is charged to their project if they have the same one. */
+/**
+ * Returns the terms on which an archive is stored. It is kept for the longest retention of its jobs, and is charged to
+ * their project if they all have the same one.
+ */
 export function termsOf(owners: readonly LogOwner[]): LogTerms {
   const known = owners.filter((owner) => owner !== undefined);
   const [first] = known;

@@ -32,7 +32,7 @@ const SWEEP_MS = 10 * 60 * 1000;
 /** How often a reader checks whether a runner has resent the output that another node had. */
 const POLL_MS = 200;
 
-/** Why the rest of an output was dropped, for users. */
+/** The outputs whose rest was dropped, each with the reason that users see. */
 export type Cuts = ReadonlyMap<keyof LogOffsets, string>;
 
 const NO_CUTS: Cuts = new Map();
@@ -60,7 +60,7 @@ export class PushedLogs {
   readonly #cuts = new Map<string, Map<keyof LogOffsets, string>>();
   /** Changes of one log must not overlap. */
   readonly #changes = new KeyedLock(attemptName);
-  /** Ends the reads of a log whose files are removed because another member has it. */
+  /** The controllers that end the reads of each log when its files are removed because another member has it. */
   readonly #moves = new Map<string, Set<AbortController>>();
   #timer: NodeJS.Timeout | null = null;
 
@@ -143,17 +143,19 @@ export class PushedLogs {
     return 'stored';
   }
 
-  /** The bytes that are stored of each output. */
+  /** Returns the number of bytes that are stored of each output. */
   sizes(key: AttemptKey): LogOffsets {
     return this.#open.get(attemptName(key))?.from ?? this.#reader.sizes(key);
   }
 
-  /** The outputs of a running attempt that are not complete. */
+  /** Returns the outputs of a running attempt that were cut, with the reasons. */
   cuts(key: AttemptKey): Cuts {
     return this.#cuts.get(attemptName(key)) ?? NO_CUTS;
   }
 
-  /** To be called with everything that this node applies. */
+  /**
+   * Closes the logs of attempts that have ended or moved. It must be called with every event that this node applies.
+   */
   changed(events: readonly ChangeEvent[]): void {
     for (const event of events) {
       if (event.kind !== 'job') continue;
@@ -174,7 +176,10 @@ export class PushedLogs {
     }
   }
 
-  /** A snapshot has replaced the state, so no event reports the attempts that have ended or moved meanwhile. */
+  /**
+   * Checks all open logs after a snapshot has replaced the state, because no event reports the attempts that have ended
+   * or moved meanwhile.
+   */
   restored(): void {
     const names = new Set([...this.#open.keys(), ...this.#changes.locked.keys(), ...this.#moves.keys()]);
     for (const key of [...names].flatMap((name) => parseAttemptName(name) ?? [])) {
@@ -205,6 +210,7 @@ export class PushedLogs {
   /** Removes the files of logs that are archived, or that another member has. */
   async sweep(): Promise<void> {
     try {
+      // The folder may not exist yet, and then there is nothing to remove.
       for (const name of await readdir(this.folder).catch(() => [])) {
         const key = parseAttemptName(name);
         if (key === null || this.#open.has(name)) continue;
@@ -218,7 +224,7 @@ export class PushedLogs {
     }
   }
 
-  /** A reader that finds these logs and those of this machine's own runner. */
+  /** Returns a reader that finds both the pushed logs and those of this machine's own runner. */
   readerWith(own: LogReader): LogReader {
     const readerOf = (key: AttemptKey): LogReader => (this.#has(key) ? this.#reader : own);
     return {
@@ -231,7 +237,10 @@ export class PushedLogs {
     };
   }
 
-  /** Waits until the runner has sent again what the reader got from another member. */
+  /**
+   * Reads a pushed log. A following reader first waits until the runner has resent the bytes that the reader already
+   * got from another member.
+   */
   async *#readFrom(key: AttemptKey, query: Parameters<LogReader['read']>[1], signal: AbortSignal) {
     const name = attemptName(key);
     const { stdout = 0, stderr = 0 } = query.from ?? {};
@@ -270,7 +279,7 @@ export class PushedLogs {
         return await rm(layout.root, { recursive: true, force: true });
       }
       if (!this.#has(key) || existsSync(layout.forgotten)) return;
-      // Readers that follow end when they see it.
+      // Readers that follow the log stop when they see this marker file.
       await writeFile(layout.forgotten, '', { mode: FILE_MODE });
       this.#dependencies.archiver.ended(key);
     } catch (error) {

@@ -6,14 +6,16 @@ import type { LogOffsets, LogReader } from '../../runner/index.ts';
 
 type RecordedEnd = Pick<EndedAttempt, 'attempt' | 'outcome' | 'logBytes'>;
 
-/** Whether files of these sizes are all that can be expected. Of a lost attempt, that is any part. */
+/**
+ * Whether files of these sizes hold the whole log that the end recorded. For a lost attempt, any part counts as whole.
+ */
 export function isWhole({ outcome, logBytes = 0 }: RecordedEnd, { stdout, stderr }: LogOffsets): boolean {
   return outcome === 'lost' || stdout + stderr >= logBytes;
 }
 
 /**
- * Refuses files that are shorter than the end of their attempt has recorded, so that the archive is read instead. The
- * files of logs are not synced, and a power failure leaves the recent ones empty or cut.
+ * Returns a reader that refuses files which are shorter than the end of their attempt has recorded, so that the archive
+ * is read instead. Log files are not synced, so a power failure can leave recent ones empty or truncated.
  */
 export function wholeLogs(
   reader: LogReader,
