@@ -12,7 +12,7 @@ export interface CapacityGossipDependencies {
   readonly gate: Gate;
   readonly topic: string;
   readonly logger: Logger;
-  /** The members that are up, and the connection in use with each. */
+  /** Returns the connection in use with each member that is up. */
   readonly connections: () => Iterable<Connection>;
 }
 
@@ -61,8 +61,8 @@ export class CapacityGossip {
   }
 
   /**
-   * Gossipsub opens a stream only when a peer connects. If the stream is lost while the peer still has a connection, no
-   * further messages would reach it.
+   * Introduces peers to gossipsub again if it has no stream to them. Gossipsub opens a stream only when a peer
+   * connects, so after the loss of that stream no further message would reach a peer that stays connected.
    */
   #reintroduce(): void {
     for (const connection of this.#dependencies.connections()) {

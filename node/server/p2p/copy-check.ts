@@ -21,14 +21,15 @@ const VERDICT = answerCodec(z.object({ copy: copyKindSchema.nullable() }));
 
 /** What the network needs to distinguish members from their copies. */
 export interface Witness {
-  /** The position of this node. */
+  /** Returns the position of this node. */
   position(): LogPosition;
-  /** Null if nothing is known about the member. */
+  /** Returns what the member is known to have promised, or null if nothing is known. */
   promisesOf(member: NodeId): Promises | null;
+  /** Records promises that the member has shown. */
   observe(member: NodeId, promises: Promises): void;
-  /** This node has refused a process with the id of this member. */
+  /** Reports that this node has refused a process with the id of this member. */
   foundCopy(member: NodeId, kind: CopyKind): void;
-  /** A member has refused this node. */
+  /** Reports that a member has refused this node. */
   refusedBy(member: NodeId, kind: CopyKind): void;
 }
 
@@ -51,7 +52,10 @@ export class CopyCheck {
   readonly #results = new WeakMap<Connection, Promise<boolean>>();
   /** The open connections that were accepted, with the session of the process at their other end. */
   readonly #accepted = new Map<Connection, string>();
-  /** Of two processes that connect together, the second must find the first among the accepted ones. */
+  /**
+   * Serialises the checks of each member, so that the second of two processes that connect together finds the first
+   * among the accepted ones.
+   */
   readonly #members = new KeyedLock<NodeId>((member) => member);
 
   constructor(dependencies: CopyCheckDependencies, limits: NetworkLimits) {
@@ -87,7 +91,10 @@ export class CopyCheck {
     }
   }
 
-  /** Each answer to a ping carries this, so that the members know each other's promises of the last second. */
+  /**
+   * Encodes this node's position. Each answer to a ping carries it, so that the members know each other's promises of
+   * the last second.
+   */
   encodePosition(): Uint8Array {
     return POSITION.encode(this.#dependencies.witness.position());
   }
@@ -140,7 +147,10 @@ export class CopyCheck {
     return null;
   }
 
-  /** The lock of a data folder lets a process start only after the previous one has ended. */
+  /**
+   * Whether a process still answers on one of the connections. Such a process proves that there is a copy, because the
+   * lock of a data folder lets a process start only after the previous one has ended.
+   */
   #isAnyAlive(connections: readonly Connection[]): Promise<boolean> {
     return Promise.any(connections.map((connection) => this.#ask(connection, async () => null))).then(
       () => true,

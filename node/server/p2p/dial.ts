@@ -3,11 +3,17 @@ import type { Multiaddr } from '@multiformats/multiaddr';
 import { asError, Fault } from '../../../src/base/errors.ts';
 import type { Host } from '../../platform/libp2p/libp2p-host.ts';
 
-/** Nothing authenticates a failed handshake, so this is a reason to warn, and never to stop or to change data. */
+/**
+ * The likely cause of a failed handshake. Nothing authenticates such a failure, so it is a reason to warn, and never to
+ * stop or to change data.
+ */
 export const KEY_MISMATCH = 'the cluster key does not match, or another program is listening at this address';
 export const CLOSED_EARLY = 'the remote end closed the connection';
 
-/** @throws Fault `peerUnreachable`, whose message is the likely cause */
+/**
+ * Opens a connection to one of the addresses.
+ * @throws Fault `peerUnreachable`, whose message is the likely cause
+ */
 export async function dial(host: Host, addresses: readonly Multiaddr[], signal: AbortSignal): Promise<Connection> {
   let reached: 'nothing' | 'handshake' = 'nothing';
   try {
@@ -22,9 +28,10 @@ export async function dial(host: Host, addresses: readonly Multiaddr[], signal: 
   }
 }
 
-/** Of the errors of several addresses, the one that got furthest counts. */
+/** Describes why a dial failed. If several addresses were tried, it describes the one that got furthest. */
 function whyUnreachable(error: Error, reached: 'nothing' | 'handshake'): string {
-  const text = `${error.name} ${error.message} ${error instanceof AggregateError ? error.errors.map(String).join(' ') : ''}`;
+  const causes = error instanceof AggregateError ? error.errors.map(String).join(' ') : '';
+  const text = `${error.name} ${error.message} ${causes}`;
   if (/UnexpectedPeer|does not match expected/i.test(text)) return 'a different node is listening at this address';
   if (/dial self/i.test(text)) return 'this is the address of this node';
   if (reached === 'handshake') return KEY_MISMATCH;

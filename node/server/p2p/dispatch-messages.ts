@@ -12,11 +12,11 @@ const BULK_ADDRESSES_MAX = 64;
 const lease = z.object({
   runner: nodeId,
   incarnation,
-  /** At a hosted runner: those that it has reported about. */
+  /** The jobs that a hosted runner has reported about. Absent for other runners. */
   jobs: z.array(jobId).readonly().optional(),
 });
 const renewalRequest = lease.extend({
-  /** At a member: the silence after which its jobs have stopped. */
+  /** How long the runner of a member may be silent before its jobs have stopped. Absent for other runners. */
   lostAfterMs: count.optional(),
 });
 export type RenewalRequest = z.output<typeof renewalRequest>;
@@ -33,7 +33,7 @@ const position = z.object({
   date: z.number().optional(),
   /** Whether its jobs run as root because its operator configured no user. */
   rootJobs: z.boolean().default(false),
-  /** Those that should be the same on all members, by their flags. */
+  /** The settings that should be the same on all members, keyed by their flags. */
   settings: z.record(text, text).readonly().optional(),
   warnings: z
     .array(z.object({ code: text, detail: z.string() }))
@@ -42,7 +42,10 @@ const position = z.object({
 });
 
 export interface MemberPosition extends Omit<z.output<typeof position>, 'date'> {
-  /** `date` minus the monotonic time of the receiver when it read that, so that clocks can be compared. Null: no `date`. */
+  /**
+   * The member's `date` minus the receiver's monotonic time on receipt, so that clocks can be compared. Null if the
+   * member sent no `date`.
+   */
   readonly clock: number | null;
 }
 
@@ -54,17 +57,17 @@ const reportedMember = z.object({
   isAlive: z.boolean(),
   /** Whether its log is close enough to the leader's to vote. */
   isCaughtUp: z.boolean(),
-  /** Time since its last response; null if it has not responded since this leader was elected. */
+  /** The time since the member's last response, or null if it has not responded since this leader was elected. */
   heardMsAgo: z.number().nullable(),
 });
 
-/** The members have different states, and no majority has the same. */
+/** A difference between the states of the members, where no majority has the same state. */
 const stateDifference = z.object({
   /** The log index at which they were compared. */
   index: count,
   /** The tables whose records differ. */
   tables: z.array(text).readonly(),
-  /** Members with equal states. */
+  /** The members, grouped by equal states. */
   groups: z.array(z.array(nodeId).readonly()).readonly(),
 });
 export type StateDifference = z.output<typeof stateDifference>;
@@ -75,9 +78,9 @@ const report = z.object({
   lastIndex: count,
   commitIndex: count,
   members: z.array(reportedMember).readonly(),
-  /** Time until the level of the cluster is raised without a request; null when that is not planned. */
+  /** The time until the level of the cluster is raised automatically, or null if that is not planned. */
   upgradeInMs: z.number().nullable().default(null),
-  /** Null: there is none, or a majority agreed and the others had to stop. */
+  /** Null if the states are equal, or if a majority agreed and the other members had to stop. */
   stateDifference: stateDifference.nullable().default(null),
 });
 export type MemberReport = z.output<typeof report>;
@@ -89,7 +92,7 @@ export type LevelRequest = z.output<typeof levelRequest>;
 /** Digests by table. */
 const tableDigests = z.record(text, text).readonly();
 const reportedDigest = z.object({
-  /** Of the program: only equal versions are compared. */
+  /** The version of the program. Only the digests of equal versions are compared. */
   version: text,
   /** `computing`: ask again. `none`: the member did not compute it at this index. */
   digest: z.union([z.enum(['computing', 'none']), tableDigests]),
@@ -98,53 +101,58 @@ export type ReportedDigest = z.output<typeof reportedDigest>;
 
 /** Requests on the `dispatch` stream between members. */
 export const DISPATCH = new MemberProtocol([
-  /** To the leader, from a node that runs jobs or serves a hosted runner. */
+  /** Renews a lease at the leader. The sender is a node that runs jobs or serves a hosted runner. */
   defineCall('renewLease', renewalRequest, renewal),
-  /** To the leader, for the workers and hosted runners that the sender has heard from. The answers have the same order. */
+  /**
+   * Renews at the leader the leases of the workers and hosted runners that the sender has heard from. The answers are
+   * in the order of the requests.
+   */
   defineCall('renewLeases', z.object({ renewals: z.array(lease).readonly() }), z.array(renewal).readonly()),
-  /** To the leader, from level 5. False: it has not renewed the lease of the group. */
+  /** Renews the lease of a group at the leader, from level 5. The answer says whether it was renewed. */
   defineCall('renewGroupLease', z.object({ group: text }), z.boolean()),
-  /** To the leader: the member through which a worker last renewed its lease. */
+  /** Asks the leader through which member a worker last renewed its lease. */
   defineCall('locateSession', z.object({ worker: nodeId }), nodeId.nullable()),
-  /** To the leader. Other members answer null. */
+  /** Asks the leader what it knows about the members. Any other member answers null. */
   defineCall('reportMembers', noFields, report.nullable()),
-  /** To any member. */
+  /** Asks any member for its log position, clock, settings and warnings. */
   defineCall('tellPosition', noFields, position),
-  /** To any member: the addresses at which it accepts blobs. */
+  /** Asks any member for the addresses at which it accepts blobs. */
   defineCall(
     'tellWhereabouts',
     noFields,
     z.object({ addresses: z.array(text).max(BULK_ADDRESSES_MAX).readonly(), store: text }),
   ),
-  /** To any member: what its blobs are used for, and how full its own limits are. */
+  /** Asks any member what its blobs are used for, and how full its own limits are. */
   defineCall('getStorage', noFields, storageReport),
-  /** To a member that is to be removed: it hands over its blobs. */
+  /** Asks a member that is to be removed to hand over its blobs. */
   defineCall('handOverBlobs', noFields, z.object({ left: count })),
-  /** To any member: `obstacle` says why it cannot accept data of this level. */
+  /** Asks any member to check or prepare a level. `obstacle` says why it cannot accept data of that level. */
   defineCall(
     'prepareLevel',
     z.object({ level: count, mode: levelRequest }),
     z.object({ obstacle: z.string().nullable() }),
   ),
-  /** To the member that runs an attempt: what keeps it from starting. */
+  /** Asks the member that runs an attempt what keeps the attempt from starting. */
   defineCall(
     'getAttemptWait',
     z.object({ job: text, attempt: count, worker: nodeId.optional() }),
     z.object({ reason: z.string().nullable() }),
   ),
-  /** To any member: whether it has the session of a worker. */
+  /** Asks any member whether it has the session of a worker. */
   defineCall('hasSession', z.object({ worker: nodeId }), z.boolean()),
-  /** To any member: the place of a worker that answers on a session there. */
+  /** Asks any member for the place of a worker that answers on a session at that member. */
   defineCall('probeWorker', z.object({ worker: nodeId }), text.nullable()),
-  /** To a member with the engine: the dry run of a pool's file, which is JSON. */
+  /** Asks a member that has the engine for a dry run of a pool's file, which is sent as JSON. */
   defineCall(
     'checkPool',
     z.object({ name: poolName, file: z.string() }),
     z.object({ isAccepted: z.boolean(), message: z.string() }),
   ),
-  /** To the leader: it raises the level of the cluster. */
+  /** Asks the leader to raise the level of the cluster. */
   defineCall('raiseLevel', noFields, z.null()),
-  /** From the leader to any member: stores `key`, or without one makes its keys those of this phase of a rotation. */
+  /**
+   * Tells a member to store `key` or, without one, to use the keys of this phase of a rotation. The leader sends it.
+   */
   defineCall(
     'updateKeys',
     z.object({
@@ -154,9 +162,9 @@ export const DISPATCH = new MemberProtocol([
     }),
     z.null(),
   ),
-  /** To any member: the digest of its state at a log index. */
+  /** Asks any member for the digest of its state at a log index. */
   defineCall('getStateDigest', z.object({ index: count }), reportedDigest),
-  /** To a member whose digests at `index` differ from these, which the majority has. */
+  /** Tells a member that its digests at `index` differ from those of the majority. */
   defineCall('reportWrongState', z.object({ index: count, majority: tableDigests }), z.null()),
 ]);
 
@@ -165,7 +173,10 @@ export type KeyRequest = Extract<DispatchRequest, { kind: 'updateKeys' }>;
 type Kind = DispatchRequest['kind'];
 export type DispatchAnswer<One extends Kind = Kind> = ReturnType<typeof DISPATCH.decodeAnswer<One>>;
 
-/** Sends a request to a member and returns its answer. @throws as `PeerNetwork.request` and `decodeAnswer` */
+/**
+ * Sends a request to a member and returns its answer.
+ * @throws as `PeerNetwork.request` and `decodeAnswer`
+ */
 export async function dispatch<Request extends DispatchRequest>(
   network: Pick<PeerNetwork, 'request'>,
   to: NodeId,
@@ -184,7 +195,10 @@ interface LeaderAccess {
   readonly renewHere: () => Renewal;
 }
 
-/** Renews the lease of a runner at the leader, which may be this node. `notLeader` also if it does not answer. */
+/**
+ * Renews the lease of a runner at the leader, which may be this node. Returns `notLeader` also if the leader does not
+ * answer.
+ */
 export async function renewAtLeader(
   { self, network, logger, leader, renewHere }: LeaderAccess,
   { jobs, ...runner }: RenewalRequest,

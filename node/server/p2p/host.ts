@@ -36,13 +36,13 @@ export interface PeerNetworkDependencies {
   readonly clusterKey: ClusterKeySource;
   readonly clusterId: string;
   readonly registry?: Registry;
-  /** Absent: this node neither checks for copies of members nor is checked. */
+  /** Without a witness, this node neither checks for copies of members nor is checked. */
   readonly witness?: Witness;
 }
 
 export interface PeerNetworkOptions {
   readonly listen: Address;
-  /** Multiaddrs or HOST:PORT; empty: the bound addresses. */
+  /** The addresses that peers dial, as multiaddrs or HOST:PORT. If there are none, the bound addresses are used. */
   readonly advertise: readonly string[];
   /** Addresses at which members may listen, besides those that `setMembers` names. */
   readonly seeds?: readonly string[];
@@ -50,6 +50,7 @@ export interface PeerNetworkOptions {
 }
 
 /**
+ * Starts the libp2p host and serves the protocols of the cluster on it.
  * @throws Rejection `invalidRequest` when an address cannot be read, `conflict` when the port is in use; see
  *   `startHost`
  */
@@ -306,7 +307,7 @@ class Libp2pNetwork implements PeerNetwork {
     this.#gate.close();
     for (const link of this.#links.values()) link.stop(reason);
     this.#links.clear();
-    // Closes connections gracefully, so that pending responses arrive. The timeout limits the wait for unresponsive
+    // Connections are closed gracefully, so that pending responses arrive. The timeout limits the wait for unresponsive
     // peers.
     const signal = AbortSignal.timeout(this.#limits.closeTimeoutMs);
     const closing = this.#host.getConnections().map(async (connection) => {
@@ -318,8 +319,9 @@ class Libp2pNetwork implements PeerNetwork {
   }
 
   /**
-   * Waits until the peer has closed its ends too, and so has read all responses. It answers each frame with a window
-   * update. If the socket were closed already, that would reset the connection and discard the unread frames.
+   * Closes the inbound streams, and waits until the peer has closed its ends too and so has read all responses. The
+   * peer answers each frame with a window update. If the socket were closed already, that update would reset the
+   * connection and discard the unread frames.
    */
   async #closeAcceptedStreams(connection: Connection, signal: AbortSignal): Promise<void> {
     const protocols = [this.#protocols.raft, ...Object.values(this.#protocols.channels)];
@@ -358,7 +360,10 @@ class Libp2pNetwork implements PeerNetwork {
     for (const listener of this.#listeners) listener(peer, state);
   }
 
-  /** A peer uses no other protocol until its ping on the control stream is answered, so a copy gets no further. */
+  /**
+   * Wraps a handler so that it accepts no stream from a copy of a member. A peer uses no other protocol until its ping
+   * on the control stream is answered, so a copy gets no further.
+   */
   #unlessCopy(accept: StreamHandler): StreamHandler {
     const copies = this.#copies;
     if (copies === null) return accept;
@@ -369,7 +374,7 @@ class Libp2pNetwork implements PeerNetwork {
 
   #acceptRaft(stream: Stream, connection: Connection): void {
     const from = connection.remotePeer.toString() as NodeId;
-    this.#frames(stream, connection, raftBuffers(this.#limits), () => (frame) => {
+    this.#receiveFrames(stream, connection, raftBuffers(this.#limits), () => (frame) => {
       this.#raftHandler(from, frame);
       return true;
     });
@@ -378,7 +383,7 @@ class Libp2pNetwork implements PeerNetwork {
   #acceptChannel(channel: Channel, stream: Stream, connection: Connection): void {
     const from = connection.remotePeer.toString() as NodeId;
     const copies = channel === 'control' ? this.#copies : null;
-    this.#frames(stream, connection, rpcBuffers(this.#limits), (framed) => {
+    this.#receiveFrames(stream, connection, rpcBuffers(this.#limits), (framed) => {
       const responder = new RpcResponder(
         {
           stream: () => framed(),
@@ -393,8 +398,11 @@ class Libp2pNetwork implements PeerNetwork {
     if (channel === 'control') this.#links.get(from)?.adopt(connection);
   }
 
-  /** @param receiver creates the function that receives the frames; it returns false for a malformed one */
-  #frames(
+  /**
+   * Reads the frames of an inbound stream.
+   * @param receiver creates the function that receives the frames, which returns false for a malformed one
+   */
+  #receiveFrames(
     stream: Stream,
     connection: Connection,
     buffers: { readonly maxFrameBytes: number; readonly maxBufferedBytes: number },

@@ -23,7 +23,7 @@ interface JoinParts {
   readonly logger: Logger;
 }
 
-/** On a member: handles requests of nodes that are not members, with a limit on concurrent ones. */
+/** Handles, on a member, the requests of nodes that are not members, with a limit on concurrent requests. */
 export class JoinResponder {
   readonly #dependencies: JoinParts;
   readonly #limits: NetworkLimits;
@@ -76,9 +76,9 @@ export class JoinResponder {
 }
 
 /**
- * On the new node: tries one address after another. A Rejection ends the attempt, because other members would respond
- * the same.
- * @throws Rejection as the member answered or `invalidRequest` for an address; Fault as a member answered, else
+ * Sends the join request of a new node to one address after another. A Rejection ends the attempt, because the other
+ * members would respond the same.
+ * @throws Rejection as the member answered, or `invalidRequest` for an address; Fault as a member answered, or else
  *   `peerUnreachable` with the error of each address
  */
 export async function requestJoin(

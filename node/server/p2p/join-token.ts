@@ -9,20 +9,20 @@ import { CLUSTER_KEY_BYTES } from '../../platform/libp2p/cluster-key.ts';
 /** The data that a new node needs to find and join a cluster, including the cluster's key. */
 export interface JoinToken {
   readonly clusterId: string;
-  /** 32 bytes. */
+  /** The cluster key, of 32 bytes. */
   readonly key: Uint8Array;
-  /** Multiaddrs or HOST:PORT. */
+  /** The addresses of members, as multiaddrs or HOST:PORT. */
   readonly addresses: readonly string[];
   readonly id: TokenId;
   readonly secret: string;
-  /** Milliseconds since 1970. */
+  /** The time of expiry, in milliseconds since the epoch. */
   readonly expiresAt: number;
 }
 
 export const JOIN_TOKEN_PREFIX = 'qj1_';
 const VERSION = 1;
 const CHECKSUM_BYTES = 6;
-/** Characters of a join token. */
+/** The most characters of a join token, without its prefix. */
 const TOKEN_LENGTH_MAX = 16 * 1024;
 const ADDRESSES_MAX = 64;
 const BASE64URL = /^[A-Za-z0-9_-]*$/;
@@ -36,14 +36,17 @@ const bodySchema = z.object({
   expiresAt: z.number().int().nonnegative(),
 });
 
-/** `qj1_` + base64url of a checksum and a msgpack map. */
+/** Returns the text of a join token: `qj1_`, followed by a checksum and a msgpack map in base64url. */
 export function encodeJoinToken(token: JoinToken): string {
   const { clusterId, key, addresses, id, secret, expiresAt } = token;
   const body = pack({ v: VERSION, clusterId, key: Buffer.from(key), addresses, id, secret, expiresAt });
   return JOIN_TOKEN_PREFIX + Buffer.concat([checksum(body), body]).toString('base64url');
 }
 
-/** @throws Rejection `invalidRequest` when it is cut short or mistyped, `wrongVersion` */
+/**
+ * Parses the text of a join token.
+ * @throws Rejection `invalidRequest` when it is cut short or mistyped, `wrongVersion`
+ */
 export function decodeJoinToken(text: string): JoinToken {
   const trimmed = text.trim();
   if (!trimmed.startsWith(JOIN_TOKEN_PREFIX)) {

@@ -10,9 +10,9 @@ export const promisesSchema = z.object({
 });
 export type Promises = z.output<typeof promisesSchema>;
 
-/** How far the process of a member has come. */
+/** The promises and the end of the log that one process of a member shows to the others. */
 export const logPositionSchema = promisesSchema.extend({
-  /** Differs at each start of the member. */
+  /** An id that differs at each start of the member. */
   session: text,
   lastIndex: count,
 });
@@ -31,7 +31,7 @@ export function breaksPromises({ term, vote, lastIndex }: LogPosition, promises:
   return term === promises.term && promises.vote !== null && vote !== promises.vote;
 }
 
-/** The result is the same in whichever order the promises of a member arrive. */
+/** Combines two sets of promises of a member. The result does not depend on the order in which they arrive. */
 export function mergePromises(one: Promises, other: Promises): Promises {
   const isOtherLater = other.term > one.term || (other.term === one.term && one.vote === null);
   const { term, vote } = isOtherLater ? other : one;

@@ -7,9 +7,9 @@ export interface LongLivedStreamDependencies {
   /** Opens a stream; `onClose` must be called once when it has ended. */
   readonly open: (onClose: (error: Error | null) => void, signal: AbortSignal) => Promise<FrameStream>;
   readonly onOpen: (stream: FrameStream) => void;
-  /** The stream broke; another one is being opened. */
+  /** Called when the stream has broken. Another one is then opened. */
   readonly onBreak: (error: Error) => void;
-  /** It broke too often in a row, so the connection is considered unusable. */
+  /** Called when the stream has broken too often in a row, so that the connection is considered unusable. */
   readonly onGiveUp: (error: Error) => void;
   readonly random: () => number;
 }

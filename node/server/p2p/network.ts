@@ -10,7 +10,7 @@ export type ConnectHandler = (from: NodeId, body: Uint8Array, stream: Duplex) =>
  */
 export interface PeerNetwork {
   readonly self: NodeId;
-  /** The configured or bound multiaddrs under which peers reach this node. */
+  /** Returns the configured or bound multiaddrs under which peers reach this node. */
   addresses(): readonly string[];
   /**
    * Sets the other members and their last known addresses. A connection to each is opened and kept, and reopened with
@@ -20,13 +20,16 @@ export interface PeerNetwork {
   /** Closes the connections of nodes that are not members. */
   dropStrangers(): void;
   connected(): readonly NodeId[];
-  /** Members that now belong to another cluster, because a recovery has excluded this node. */
+  /** Returns the members that now belong to another cluster, because a recovery has excluded this node. */
   foreign(): readonly NodeId[];
-  /** Members that seem to have another cluster key. Any program at their address can cause this. */
+  /** Returns the members that seem to have another cluster key. Any program at their address can cause this. */
   refusingKey(): readonly NodeId[];
   onConnectivity(listener: (peer: NodeId, state: 'up' | 'down') => void): void;
 
-  /** Sends a frame on the long-lived Raft stream without waiting. `dropped`: no stream, or its buffer is full. */
+  /**
+   * Sends a frame on the long-lived Raft stream without waiting. Returns `dropped` if there is no stream or its buffer
+   * is full.
+   */
   sendRaft(to: NodeId, frame: Uint8Array): 'sent' | 'dropped';
   onRaft(handler: (from: NodeId, frame: Uint8Array) => void): void;
 
@@ -40,8 +43,8 @@ export interface PeerNetwork {
   handle(channel: Channel, handler: (from: NodeId, body: Uint8Array) => Promise<Uint8Array>): void;
 
   /**
-   * Opens a separate stream to a peer and yields what its handler yields, with end-to-end back-pressure. For logs,
-   * snapshots and blobs. An error of the handler is thrown here with its code.
+   * Opens a separate stream to a peer and yields what its handler yields, with end-to-end back-pressure. Logs,
+   * snapshots and blobs travel this way. An error of the handler is thrown here with its code.
    */
   open(to: NodeId, body: Uint8Array, signal: AbortSignal): AsyncIterable<Uint8Array>;
   handleOpen(handler: (from: NodeId, body: Uint8Array, signal: AbortSignal) => AsyncIterable<Uint8Array>): void;
@@ -51,7 +54,7 @@ export interface PeerNetwork {
    * @throws Fault `peerUnreachable`, `overloaded`; Rejection `needsUpgrade` when the member is of an earlier version
    */
   connect(to: NodeId, body: Uint8Array, signal: AbortSignal): Promise<Duplex>;
-  /** The handler owns the stream and must close it. */
+  /** Sets the handler for the streams of `connect`. The handler owns each stream and must close it. */
   handleConnect(handler: ConnectHandler): void;
 
   /** Publishes this node's capacity. Delivery is not guaranteed, and the newest advert wins. */

@@ -32,9 +32,9 @@ export const OPEN = new MemberProtocol([
       maxBytes: count.nullable(),
     }),
   ),
-  /** Where the last lines begin. */
+  /** Asks for the offsets at which the last lines of each output begin. */
   defineCall('logTail', z.object({ ...attemptKey, lines: count }), logOffsets),
-  /** The new output of logs, in the frames of `logs/log-mirror.ts`. */
+  /** Streams the new output of logs, in the frames of `logs/log-mirror.ts`. */
   defineStream(
     'logGrowth',
     z.object({
@@ -44,7 +44,7 @@ export const OPEN = new MemberProtocol([
   ),
 ]);
 
-/** More than a part of a log and its fields ever need. */
+/** The limit on a frame, which is more than a piece of a log and its fields ever need. */
 const LOG_PIECE_BYTES_MAX = 1024 * 1024;
 
 const logPiece = z.tuple([z.enum(['stdout', 'stderr']), z.string(), bytes, count]);
@@ -58,12 +58,18 @@ export function encodeLogFrame(fields: readonly unknown[]): Uint8Array {
   return prefixLength(pack(fields));
 }
 
-/** @throws as `decodeLogFrames` */
+/**
+ * Decodes the frames of `encodeLogPiece`.
+ * @throws as `decodeLogFrames`
+ */
 export async function* decodeLogPieces(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<LogPiece, void> {
   for await (const [stream, at, data, offset] of decodeLogFrames(logPiece, chunks)) yield { stream, at, data, offset };
 }
 
-/** @throws Fault `peerUnreachable` when the bytes are not whole frames, or one of them does not match the schema */
+/**
+ * Splits a stream into frames, and yields the fields of each.
+ * @throws Fault `peerUnreachable` when the bytes are not whole frames, or one of them does not match the schema
+ */
 export async function* decodeLogFrames<Fields>(
   schema: z.ZodType<Fields>,
   chunks: AsyncIterable<Uint8Array>,

@@ -13,13 +13,16 @@ import type { NetworkStats } from './network.ts';
 import { PeerSession } from './peer-session.ts';
 import { type PeerFinder, Redial } from './redial.ts';
 
+/** How often a retiring session is checked for pending requests. */
+const RETIRE_POLL_MS = 20;
+
 export interface PeerLinkDependencies {
   readonly host: Host;
   readonly peer: PeerId;
   readonly protocols: ClusterProtocols;
   readonly bulk: BulkConnections;
   readonly finder: PeerFinder;
-  /** Null: every connection is accepted. */
+  /** The check for copies of members. If it is null, every connection is accepted. */
   readonly copies: Pick<CopyCheck, 'accepts' | 'observePong'> | null;
   readonly meter: TrafficMeter;
   readonly rpcMetrics: RpcMetrics;
@@ -29,15 +32,15 @@ export interface PeerLinkDependencies {
 }
 
 /**
- * Keeps one member connected. At most one session is in use and one is being opened. Further connections stay open until
- * their dialler closes them. Each end chooses the connection for what it sends, so they need not agree.
+ * Keeps one member connected. At most one session is in use and one is being opened. Further connections stay open
+ * until their dialler closes them. Each end chooses the connection for what it sends, so they need not agree.
  */
 export class PeerLink {
   readonly #dependencies: PeerLinkDependencies;
   readonly #limits: NetworkLimits;
   readonly #redial: Redial;
   readonly #retiring = new Set<PeerSession>();
-  /** If both ends dial at the same time, the connection of the smaller ID is used. */
+  /** The direction of the connection that is used if both ends dial at the same time: the smaller id's dial wins. */
   readonly #winner: 'inbound' | 'outbound';
   #current: PeerSession | null = null;
   #opening: PeerSession | null = null;
@@ -61,7 +64,7 @@ export class PeerLink {
     return this.#current;
   }
 
-  /** The peer belongs to another cluster now. */
+  /** Whether the peer belongs to another cluster now. */
   get isForeign(): boolean {
     return this.#foreignAnswers >= this.#limits.foreignAnswers;
   }
@@ -82,8 +85,8 @@ export class PeerLink {
   }
 
   /**
-   * Must be called for every connection with this peer except bulk connections. The session uses the connection or
-   * ignores it.
+   * Offers a connection to the link, which opens a session on it or ignores it. It must be called for every connection
+   * with this peer except bulk connections.
    */
   adopt(connection: Connection): void {
     if (this.#stopped || connection.status !== 'open') return this.#dialIfAlone();
@@ -126,8 +129,8 @@ export class PeerLink {
 
   /**
    * Whether a new connection replaces the current one. A peer with a working connection does not dial, so a newer
-   * connection means that the older one is closed at the other end. Only if both ends dialled at the same time, the
-   * dialling node decides.
+   * connection means that the older one is closed at the other end. The exception is when both ends dialled at the same
+   * time: then `#winner` decides.
    */
   #replaces(connection: Connection, rival: PeerSession): boolean {
     const race =
@@ -216,10 +219,10 @@ export class PeerLink {
       clearInterval(check);
       if (this.#stopped) return;
       this.#drop(session, new Error('a newer connection replaced it'));
-    }, 20);
+    }, RETIRE_POLL_MS);
   }
 
-  /** Only the end that dialled closes an unneeded connection, because the other end may still send on it. */
+  /** Ends a session. Only the end that dialled closes the connection, because the other end may still send on it. */
   #drop(session: PeerSession, reason: Error): void {
     this.#retiring.delete(session);
     session.end(reason);

@@ -16,13 +16,13 @@ export interface PeerSessionDependencies {
   readonly rpcMetrics: RpcMetrics;
   readonly logger: Logger;
   readonly random: () => number;
-  /** The peer responded on the control stream, so both sides consider each other members. Called once. */
+  /** Called once when the peer has responded on the control stream, so both sides consider each other members. */
   readonly onReady: () => void;
   /** Called with the body of each answer to a ping on the control stream. */
   readonly onPong?: (body: Uint8Array) => void;
-  /** The peer answers, but does not know this cluster's control protocol. Called for every attempt. */
+  /** Called for every attempt at which the peer answers but does not know this cluster's control protocol. */
   readonly onForeign: () => void;
-  /** The connection is no longer usable. Called once. */
+  /** Called once when the connection is no longer usable. */
   readonly onDead: (reason: Error) => void;
 }
 
@@ -32,8 +32,8 @@ interface Caller {
 }
 
 /**
- * The outbound streams on one connection to a member, one each for Raft, control and dispatch, and the pings that detect
- * an unresponsive peer. The peer opens its own streams for what it sends.
+ * The outbound streams on one connection to a member, one each for Raft, control and dispatch, and the pings that
+ * detect an unresponsive peer. The peer opens its own streams for what it sends.
  */
 export class PeerSession {
   readonly connection: Connection;

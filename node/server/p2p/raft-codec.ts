@@ -21,7 +21,7 @@ const KIND_CODES = {
 } as const satisfies Record<Message['kind'], number>;
 const KINDS = new Map(Object.entries(KIND_CODES).map(([kind, code]) => [code as number, kind as Message['kind']]));
 
-/** Sufficient for all kinds without entries or a configuration. */
+/** The initial buffer size, which suffices for every message without entries or a configuration. */
 const SMALL_MESSAGE_BYTES = 256;
 
 export function encodeMessage(message: Message): Uint8Array {
@@ -51,6 +51,7 @@ export function decodeMessage(frame: Uint8Array): Message | null {
     reader.end();
     return message;
   } catch {
+    // The frame is malformed, which the caller learns from the null.
     return null;
   }
 }
@@ -99,7 +100,10 @@ function writeContent(writer: RecordWriter, message: Message): void {
   }
 }
 
-/** The fields of the object literals are in the order of the bytes, because they are evaluated in that order. */
+/**
+ * Reads the fields of a message. The properties of the object literals must stay in the order of the bytes, because
+ * they are evaluated in that order.
+ */
 function readContent(
   reader: RecordReader,
   kind: Message['kind'],
@@ -197,7 +201,7 @@ function readConfiguration(reader: RecordReader): Configuration {
 /** Writes small binary records, all little endian: numbers as 8 bytes, strings preceded by their length. */
 class RecordWriter {
   #bytes: Buffer;
-  #at = 0;
+  #offset = 0;
 
   constructor(expectedBytes: number) {
     this.#bytes = Buffer.allocUnsafe(expectedBytes);
@@ -205,14 +209,14 @@ class RecordWriter {
 
   u8(value: number): this {
     this.#reserve(1);
-    this.#at = this.#bytes.writeUInt8(value, this.#at);
+    this.#offset = this.#bytes.writeUInt8(value, this.#offset);
     return this;
   }
 
-  /** Exact for integers up to 2^53. */
+  /** Writes a number as a double, which is exact for integers up to 2^53. */
   number(value: number): this {
     this.#reserve(8);
-    this.#at = this.#bytes.writeDoubleLE(value, this.#at);
+    this.#offset = this.#bytes.writeDoubleLE(value, this.#offset);
     return this;
   }
 
@@ -223,14 +227,14 @@ class RecordWriter {
   text(value: string): this {
     const length = Buffer.byteLength(value);
     this.#reserve(2 + length);
-    this.#at = this.#bytes.writeUInt16LE(length, this.#at);
-    this.#at += this.#bytes.write(value, this.#at);
+    this.#offset = this.#bytes.writeUInt16LE(length, this.#offset);
+    this.#offset += this.#bytes.write(value, this.#offset);
     return this;
   }
 
   texts(values: readonly string[]): this {
     this.#reserve(2);
-    this.#at = this.#bytes.writeUInt16LE(values.length, this.#at);
+    this.#offset = this.#bytes.writeUInt16LE(values.length, this.#offset);
     for (const value of values) this.text(value);
     return this;
   }
@@ -238,19 +242,19 @@ class RecordWriter {
   /** Appends the remaining bytes of the record, without a length. */
   rest(bytes: Uint8Array): this {
     this.#reserve(bytes.length);
-    this.#bytes.set(bytes, this.#at);
-    this.#at += bytes.length;
+    this.#bytes.set(bytes, this.#offset);
+    this.#offset += bytes.length;
     return this;
   }
 
   done(): Uint8Array {
-    return this.#bytes.subarray(0, this.#at);
+    return this.#bytes.subarray(0, this.#offset);
   }
 
   #reserve(bytes: number): void {
-    if (this.#at + bytes <= this.#bytes.length) return;
-    const larger = Buffer.allocUnsafe(Math.max(this.#bytes.length * 2, this.#at + bytes));
-    larger.set(this.#bytes.subarray(0, this.#at));
+    if (this.#offset + bytes <= this.#bytes.length) return;
+    const larger = Buffer.allocUnsafe(Math.max(this.#bytes.length * 2, this.#offset + bytes));
+    larger.set(this.#bytes.subarray(0, this.#offset));
     this.#bytes = larger;
   }
 }
@@ -262,19 +266,19 @@ class MalformedRecord extends Error {
 
 class RecordReader {
   readonly #bytes: Buffer;
-  #at = 0;
+  #offset = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
   u8(): number {
-    return this.#bytes.readUInt8(this.#take(1));
+    return this.#bytes.readUInt8(this.#advance(1));
   }
 
-  /** Accepts only counts: integers from 0 to 2^53 - 1. */
+  /** Reads a count, which is an integer from 0 to 2^53 - 1. Any other number is malformed. */
   number(): number {
-    const value = this.#bytes.readDoubleLE(this.#take(8));
+    const value = this.#bytes.readDoubleLE(this.#advance(8));
     if (!Number.isSafeInteger(value) || value < 0) throw new MalformedRecord('not a count');
     return value;
   }
@@ -286,32 +290,32 @@ class RecordReader {
   }
 
   text(): string {
-    const length = this.#bytes.readUInt16LE(this.#take(2));
-    const start = this.#take(length);
+    const length = this.#bytes.readUInt16LE(this.#advance(2));
+    const start = this.#advance(length);
     return this.#bytes.toString('utf8', start, start + length);
   }
 
   texts(): string[] {
-    const count = this.#bytes.readUInt16LE(this.#take(2));
-    if (count * 2 > this.#bytes.length - this.#at) throw new MalformedRecord('truncated');
+    const count = this.#bytes.readUInt16LE(this.#advance(2));
+    if (count * 2 > this.#bytes.length - this.#offset) throw new MalformedRecord('truncated');
     return Array.from({ length: count }, () => this.text());
   }
 
-  /** A view, not a copy. */
+  /** Returns the remaining bytes as a view, not a copy. */
   rest(): Uint8Array {
-    const start = this.#at;
-    this.#at = this.#bytes.length;
+    const start = this.#offset;
+    this.#offset = this.#bytes.length;
     return this.#bytes.subarray(start);
   }
 
   end(): void {
-    if (this.#at !== this.#bytes.length) throw new MalformedRecord('unexpected bytes after the end');
+    if (this.#offset !== this.#bytes.length) throw new MalformedRecord('unexpected bytes after the end');
   }
 
-  #take(bytes: number): number {
-    const start = this.#at;
+  #advance(bytes: number): number {
+    const start = this.#offset;
     if (start + bytes > this.#bytes.length) throw new MalformedRecord('truncated');
-    this.#at = start + bytes;
+    this.#offset = start + bytes;
     return start;
   }
 }

@@ -36,7 +36,7 @@ export class Redial {
     this.#backoff = new Backoff(dependencies.random, { minMs: limits.redialMinMs, maxMs: limits.redialMaxMs });
   }
 
-  /** Handshakes have failed repeatedly since the peer last responded or was down. */
+  /** Whether handshakes have failed repeatedly since the peer last responded or was down. */
   get isKeyRefused(): boolean {
     return this.#failedHandshakes >= this.#limits.failedHandshakes;
   }
@@ -104,6 +104,7 @@ export class Redial {
    */
   async #candidates(): Promise<Multiaddr[]> {
     const { host, peer } = this.#dependencies;
+    // The peer store throws for a peer of which it has no record.
     const stored = await host.peerStore.get(peer).catch(() => null);
     const texts = [...this.#addresses, ...(stored?.addresses ?? []).map((address) => address.multiaddr.toString())];
     const found = new Map<string, Multiaddr>();
@@ -121,6 +122,7 @@ function readAddress(text: string, peer: PeerId): Multiaddr | null {
   try {
     return withPeer(multiaddr(text), peer.toString());
   } catch {
+    // An unusable address is skipped, so that the others are still tried.
     return null;
   }
 }
@@ -130,7 +132,7 @@ export class PeerFinder {
   readonly #host: Host;
   readonly #logger: Logger;
   readonly #limits: NetworkLimits;
-  #next = 0;
+  #nextLookupAt = 0;
 
   constructor(dependencies: { readonly host: Host; readonly logger: Logger }, limits: NetworkLimits) {
     this.#host = dependencies.host;
@@ -141,8 +143,8 @@ export class PeerFinder {
   /** Adds the addresses to the peer store. Does nothing if the last lookup was a moment ago. */
   async find(peer: PeerId, signal: AbortSignal): Promise<void> {
     const now = performance.now();
-    if (now < this.#next) return;
-    this.#next = now + this.#limits.lookupIntervalMs;
+    if (now < this.#nextLookupAt) return;
+    this.#nextLookupAt = now + this.#limits.lookupIntervalMs;
     try {
       const timeout = AbortSignal.timeout(this.#limits.lookupTimeoutMs);
       const { multiaddrs } = await this.#host.peerRouting.findPeer(peer, {

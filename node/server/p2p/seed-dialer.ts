@@ -35,7 +35,7 @@ export class SeedDialer {
     this.#limits = options.limits;
   }
 
-  /** Further calls have no effect. */
+  /** Starts dialling the seeds. Further calls have no effect. */
   start(): void {
     if (this.#isStarted) return;
     this.#isStarted = true;
@@ -68,7 +68,7 @@ export class SeedDialer {
     }
   }
 
-  /** @param member null for any member */
+  /** Whether there is no session with this member or, for null, with at least one member. */
   #isMissing(member: NodeId | null): boolean {
     const { links } = this.#dependencies;
     if (member !== null) return links.get(member)?.session === null;

@@ -7,7 +7,7 @@ export const REPORTED_FAILURE_LENGTH = 1000;
 
 /** What only a member itself knows about its space and limits. A later version may add kinds and limits. */
 export const storageReport = z.object({
-  /** As `SpaceUsage`. Null: its count has not ended. */
+  /** The member's `SpaceUsage`, or null until it has finished counting. */
   usage: z
     .object({
       capacityBytes: count,
@@ -19,7 +19,7 @@ export const storageReport = z.object({
         .readonly(),
     })
     .nullable(),
-  /** As in `BucketStatus`. Absent: the member knows of no bucket. */
+  /** The fields of the member's `BucketStatus`. Absent if the member knows of no bucket. */
   bucket: z
     .object({
       uploadedUntil: count.nullable(),
