@@ -10,14 +10,17 @@ import { MANAGER_LIMITS } from './limits.ts';
 interface Series {
   readonly revision: number;
   readonly since: Timestamp;
-  /** Disjoint sets. If jobs are to blame, each contains one of them. */
+  /** Disjoint sets of jobs. If jobs are to blame, each set contains a guilty job. */
   readonly suspects: Set<JobId>[];
-  /** The engine's latest words about one of the machines. */
+  /** The engine's latest message about one of the machines. */
   said: string | undefined;
   hasFailed: boolean;
 }
 
-/** Tells a pool whose machines end under every job from a pool that has a bad job. A new manager counts again. */
+/**
+ * Distinguishes a pool whose machines end under every job from a pool that has a bad job. The count is not stored, so a
+ * new manager starts again.
+ */
 export class Casualties {
   #series: Series | null = null;
   #counted = new Set<string>();
@@ -27,7 +30,7 @@ export class Casualties {
     return this.#series?.hasFailed === true;
   }
 
-  /** @returns the failure of the pool that the ends since the last call show */
+  /** Counts the machines that have ended since the last call, and returns the failure of the pool that they show. */
   observe(pool: Pool, machines: readonly WatchedMachine[]): Failure | null {
     const { revision } = pool;
     const current = machines.filter(({ machine }) => machine.revision === revision);
@@ -57,7 +60,10 @@ export class Casualties {
   }
 }
 
-/** An end in the second half of the lifetime may be the planned one, because the time to boot is unknown. */
+/**
+ * Whether the machine ended unexpectedly under its first jobs. An end in the second half of the lifetime does not
+ * count: it may be the planned one, because the time to boot is unknown.
+ */
 function isCasualty({ settings: { lifetimeMs = Infinity } }: Pool, machine: Machine): boolean {
   const { interrupted, hasWorked, joinedAt = 0, lostAt, leftAt } = machine;
   const ageMs = (lostAt ?? leftAt ?? Infinity) - joinedAt;

@@ -16,66 +16,77 @@ const HAS_LEFT = 'its worker has left: ';
 
 /** What a manager has observed of a machine. A successor begins without it, which only makes it wait longer. */
 export interface MachineNotes {
-  /** When the last request for it ended, or when this manager first saw its record. Infinite during a request. */
+  /**
+   * When the last request for the machine ended, or when this manager first saw its record. Infinite during a request.
+   */
   readonly askedAt: Timestamp;
-  /** When the engine last listed it. Absent: never. */
+  /** When the engine last listed the machine. Absent if it never has. */
   readonly listedAt?: Timestamp;
-  /** The engine's last message about it, after its start and before its stop. */
+  /** The engine's last message about the machine, after its start and before its stop. */
   readonly said?: string;
-  /** When its worker began to drain, although the pool had not asked for that. */
+  /** When the machine's worker began to drain, although the pool had not asked for that. */
   readonly leavingAt?: Timestamp;
-  /** The engine has confirmed a stop. */
+  /** Set once the engine has confirmed a stop. */
   readonly isStopped?: true;
-  /** Its failure has been counted against the pool. */
+  /** Set once the machine's failure has been counted against the pool. */
   readonly isCounted?: true;
-  /** Its worker's latest pauses. */
+  /** The latest pauses of the machine's worker. */
   readonly pauses?: readonly NonNullable<RunnerRecord['paused']>[];
 }
 
 export interface WatchedMachine {
   readonly machine: Machine;
-  /** Absent: it has not joined, or has left. */
+  /** The machine's worker, or undefined if it has not joined or has left. */
   readonly runner: RunnerRecord | undefined;
   readonly notes: MachineNotes;
 }
 
+/** The machines that an engine reported in one list call. */
 export interface Listing {
   /** When the engine was asked. The state includes all that was committed before its answer. */
   readonly at: Timestamp;
   readonly machines: readonly EngineMachine[];
 }
 
+/** Everything that `compareMachines` reads. */
 export interface Comparison {
   readonly self: NodeId;
   readonly now: Timestamp;
   readonly pool: Pool;
   readonly driver: Pick<Driver, 'isOnMember' | 'isAnonymous'>;
-  /** The oldest first. */
+  /** The records of the pool, oldest first. */
   readonly machines: readonly WatchedMachine[];
-  /** Null: the engine has not answered yet. */
+  /** The latest list of the engine, or null if it has not answered yet. */
   readonly listing: Listing | null;
   /** The ids for which this manager has asked for a stop. */
   readonly stopped: Pick<ReadonlySet<string>, 'has'>;
 }
 
-/** `failed` and `refused` pause the pool. `suspect`: a job may have broken the machine. `ended`: nothing has failed. */
+/**
+ * Why a machine is removed. `failed` and `refused` pause the pool. `suspect`: a job may have broken the machine.
+ * `ended`: nothing has failed.
+ */
 type Outcome = 'failed' | 'refused' | 'suspect' | 'ended';
 
 export interface Failure extends Pick<PoolProblem, 'kind' | 'message'> {
-  /** `list`: it is over when a list no longer shows it. `job`: a job may have caused it, so it must not delay others. */
+  /**
+   * Where the failure comes from. `list`: it is over when a list no longer shows it. `job`: a job may have caused it,
+   * so it must not delay other jobs.
+   */
   readonly source: 'list' | 'job' | 'other';
 }
 
+/** Something that the manager must do to bring its records and the engine into agreement. */
 export type Step =
   /** Repeat a request whose outcome is unknown. */
   | { readonly kind: 'start'; readonly name: string }
-  /** An anonymous machine runs and has no worker yet. */
+  /** Start the worker of an anonymous machine that runs and has none yet. */
   | { readonly kind: 'startWorker'; readonly name: string; readonly id: string }
   | { readonly kind: 'record'; readonly change: MachineChange }
   /** Drain the machine, and stop it once it is idle. */
   | { readonly kind: 'remove'; readonly name: string; readonly reason: string; readonly outcome: Outcome }
   | { readonly kind: 'report'; readonly failure: Failure }
-  /** Ask the engine. `machine` is the record that waits for it. */
+  /** Ask the engine to stop a machine. `machine` names the record that waits for this stop. */
   | { readonly kind: 'stop'; readonly target: Pick<EngineMachine, 'id' | 'name'>; readonly machine?: string };
 
 /** Compares the records of a pool with its workers and the engine's list, in both directions. */
@@ -102,8 +113,9 @@ export function compareMachines(input: Comparison): readonly Step[] {
 }
 
 /**
- * A new anonymous machine goes to a request that the engine has accepted, and otherwise to the latest, whose answer may
- * be under way: an accepted request is not repeated, so it must not be left without one.
+ * Orders records by their claim to a new anonymous machine. Requests that the engine has accepted come first: they are
+ * not repeated, so they must not be left without a machine. The others follow with the latest first, because its answer
+ * may be under way.
  */
 function compareClaims(a: WatchedMachine, b: WatchedMachine): number {
   const rankOf = ({ machine }: WatchedMachine): number =>
@@ -174,13 +186,16 @@ function changesFromListing({ driver }: Comparison, machine: Machine, entry: Eng
     const addresses = (entry.addresses ?? []).slice(0, LIMITS.machineAddresses).toSorted();
     const isKnown = machine.id === id && machine.addresses?.join() === addresses.join();
     if (!isKnown) news.push({ kind: 'bind', name, id, addresses });
-    // Otherwise this would remove the reason why its worker could not be started.
+    // Recording the missing message would erase the reason why the machine's worker could not be started.
     if (message === null) return news;
   } else if (machine.state === 'requested' || machine.id === undefined) news.push({ kind: 'accept', name, id });
   return message === (machine.message ?? null) ? news : [...news, { kind: 'message', name, message }];
 }
 
-/** A worker that keeps its lease proves that its machine runs, whatever the engine says. */
+/**
+ * Returns the steps for a machine whose worker has joined. A worker that keeps its lease proves that its machine runs,
+ * whatever the engine says.
+ */
 function joinedSteps(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
   const { machine, notes } = watched;
   const { name, lostAt } = machine;
@@ -206,10 +221,11 @@ function joinedSteps(input: Comparison, watched: WatchedMachine, entries: readon
 }
 
 function findDefect({ now }: Comparison, { machine, runner, notes: { pauses = [] } }: WatchedMachine): string | null {
-  // Otherwise the pool would grow to its maximum for jobs that none of its machines accepts.
+  // A machine that lacks what the pool declares is defective. Otherwise the pool would grow to its maximum for jobs
+  // that none of its machines accepts.
   if (machine.lacks !== undefined) return describeLack(machine.lacks, runner?.labels);
   const { paused } = runner ?? {};
-  // A short idle time drains it first, and that must not hide the failure.
+  // A short idle time drains the machine before `pausedMs` has passed, and that must not hide the failure.
   const patienceMs = machine.state === 'draining' ? 0 : MANAGER_TIMES.pausedMs;
   if (paused !== undefined && now - paused.since >= patienceMs) return `cannot run jobs: ${paused.reason}`;
   const recent = pauses.filter(({ since }) => now - since < MANAGER_TIMES.pausesWithinMs);
@@ -224,9 +240,8 @@ function describeLack(lacks: string, labels: RunnerRecord['labels'] = {}): strin
 }
 
 /**
- * A stop erases the engine's reason for an end that the pool has not asked for, and interrupted attempts need that
- * reason. So it is recorded first.
- * @returns null when the machine can be stopped
+ * Returns the steps that record the engine's reason for an end that the pool has not asked for, or null when the
+ * machine can be stopped. Interrupted attempts need that reason, and a stop would erase it.
  */
 function recordEndReason(
   input: Comparison,
@@ -242,7 +257,7 @@ function recordEndReason(
   return notes.said === undefined ? null : [record({ kind: 'message', name, message: HAS_LEFT + notes.said })];
 }
 
-/** Its worker has left before the manager stopped it. */
+/** Returns the step that counts a failure if the machine's worker left early, before the manager stopped it. */
 function unexpectedEnd(input: Comparison, { machine, notes }: WatchedMachine): readonly Step[] {
   const { name, leftAt, lostAt, joinedAt } = machine;
   if (leftAt === undefined || notes.isCounted === true || !isEarly(input, machine, lostAt ?? leftAt)) return [];
@@ -257,7 +272,10 @@ function unexpectedEnd(input: Comparison, { machine, notes }: WatchedMachine): r
   ];
 }
 
-/** A job that ends with its machine has only a few attempts, so that loop ends without a pause of the pool. */
+/**
+ * Returns the outcome of an early end. A job that ends its machine has only a few attempts, so that loop ends without a
+ * pause of the pool.
+ */
 function earlyOutcome({ attempts = 0 }: Machine): Outcome {
   return attempts > 0 ? 'suspect' : 'failed';
 }
@@ -272,8 +290,9 @@ function isEarly({ pool }: Comparison, { joinedAt, hasWorked, attempts = 0 }: Ma
 }
 
 /**
- * Of two machines with one name only one can join, and the engine's id does not show which. So a copy is stopped only
- * if it cannot be that one. Any other copy ends by itself when its token is refused.
+ * Returns the stops for duplicates of a machine. When two machines have one name, only one can join, and the engine's
+ * id does not show which. So a copy is stopped only if it cannot be the one that joined. Any other copy ends by itself
+ * when its token is refused.
  */
 function surplusCopies(
   { listing }: Comparison,
@@ -295,7 +314,7 @@ function stoppingSteps(input: Comparison, watched: WatchedMachine, entries: read
     if (input.now - machine.requestedAt < owedMs) return [];
   }
   if (entries.length > 0) return entries.map((entry) => stop(entry, name));
-  // Its worker has lost its credential, and exits.
+  // This member cannot stop another member's machine. The worker has lost its credential, so it exits by itself.
   if (isForeign(input, machine)) return [record({ kind: 'forget', name })];
   if (id !== undefined && notes.isStopped !== true)
     return [stop({ id, name: input.driver.isAnonymous ? null : name }, name)];
@@ -304,17 +323,24 @@ function stoppingSteps(input: Comparison, watched: WatchedMachine, entries: read
   return isGone ? [record({ kind: 'forget', name })] : [];
 }
 
-/** The engine has had a machine since its worker joined, so only the rest of the lag is left after the last request. */
+/**
+ * Returns how long after the last request the engine's list may still lack the machine. The engine has had the machine
+ * since its worker joined, so that part of the lag has already passed.
+ */
 function lagLeftMs({ machine, notes }: WatchedMachine): number {
   const sinceJoin = notes.askedAt - (machine.joinedAt ?? Infinity);
   return Math.max(0, MANAGER_TIMES.listLagMs - Math.max(0, sinceJoin));
 }
 
-/** For how long the lists have lacked a machine. Not positive if there is no list since its last request. */
+/**
+ * Returns for how long the lists have lacked a machine. The result is not positive if there is no list since the
+ * machine's last request.
+ */
 function missingMs({ listing }: Comparison, { askedAt, listedAt = 0 }: MachineNotes): number {
   return (listing?.at ?? 0) - Math.max(askedAt, listedAt);
 }
 
+/** Whether the machine runs on another member, where this manager's driver cannot reach it. */
 function isForeign({ driver, self }: Comparison, { requestedBy }: Machine): boolean {
   return driver.isOnMember === true && requestedBy !== self;
 }

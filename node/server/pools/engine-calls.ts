@@ -16,7 +16,7 @@ export interface EngineCallsDependencies {
   readonly barrier: () => Promise<void>;
   readonly now: () => Timestamp;
   readonly logger: Logger;
-  /** A call has ended. */
+  /** Called when a call has ended. */
   readonly wake: () => void;
 }
 
@@ -28,7 +28,7 @@ export interface Outcomes {
 
 interface Tries {
   readonly count: number;
-  /** Of the last one. Infinite while it is under way, and if no other is needed. */
+  /** When the last try ended. Infinite while a try is under way, and if no other is needed. */
   readonly endedAt: Timestamp;
 }
 
@@ -38,7 +38,7 @@ const NO_TRIES: Tries = { count: 0, endedAt: -Infinity };
 export class EngineCalls {
   readonly #dependencies: EngineCallsDependencies;
   readonly #notes = new Map<string, MachineNotes>();
-  /** By the engine's id. */
+  /** The tries to stop each machine, by the engine's id. */
   readonly #stops = new Map<string, Tries>();
   readonly #workerStarts = new Map<string, Tries>();
   readonly #running = { starts: 0, workerStarts: 0, stops: 0, lists: 0 };
@@ -55,12 +55,12 @@ export class EngineCalls {
     return this.#listing;
   }
 
-  /** Of the driver that has made the list. */
+  /** The traits of the driver that made the latest list. */
   get traits(): Comparison['driver'] {
     return this.#traits;
   }
 
-  /** Null if the last list has failed. */
+  /** The time of the latest list, or null if there is none or the last call for one has failed. */
   get listedAt(): Timestamp | null {
     return this.#lastList.failures === 0 ? (this.#listing?.at ?? null) : null;
   }
@@ -73,7 +73,7 @@ export class EngineCalls {
     return MANAGER_LIMITS.starts - this.#running.starts;
   }
 
-  /** How many stops of this machine have ended. */
+  /** Returns how many stops of this machine have ended. */
   stopsOf(id: string): number {
     return this.#stops.get(id)?.count ?? 0;
   }
@@ -104,12 +104,15 @@ export class EngineCalls {
       this.note(name, { pauses: [...pauses, pause].slice(-MANAGER_LIMITS.pauses) });
   }
 
-  /** The settings or secrets have changed, so what has failed may work now. */
+  /** Makes the next list due. After a change of the settings or secrets, what has failed may work now. */
   listSoon(): void {
     this.#lastList = { ...this.#lastList, endedAt: -Infinity };
   }
 
-  /** @param machines reads the current records */
+  /**
+   * Lists the engine's machines in the background, unless a list is under way or not due yet.
+   * @param machines reads the current records
+   */
   listIfDue(intervalMs: number, machines: () => readonly Machine[]): void {
     const { link, now } = this.#dependencies;
     const { endedAt, failures } = this.#lastList;
@@ -118,7 +121,10 @@ export class EngineCalls {
     void this.#run('lists', () => this.#list(machines));
   }
 
-  /** @param attempt `repeated`: the engine may already have the machine */
+  /**
+   * Requests a machine in the background.
+   * @param attempt `repeated` if the engine may already have the machine
+   */
   start(request: MachineRequest, attempt: 'first' | 'repeated'): void {
     const { link, now, logger } = this.#dependencies;
     const { name } = request;
@@ -156,7 +162,10 @@ export class EngineCalls {
     });
   }
 
-  /** A stop that fails is shown at its machine. It is no failure of the pool, because it must not delay starts. */
+  /**
+   * Stops a machine in the background, if a try is due. A failed stop is shown at its machine. It is no failure of the
+   * pool, because it must not delay starts.
+   */
   stop({ target, machine: name }: Extract<Step, { kind: 'stop' }>): void {
     const { link, now, logger } = this.#dependencies;
     const { count, endedAt } = this.#stops.get(target.id) ?? NO_TRIES;
@@ -191,7 +200,8 @@ export class EngineCalls {
       this.#outcomes.failures.push({ kind, message, source: 'list' });
       return;
     }
-    // Every request is committed before the engine gets it, so after this a listed machine without a record has none.
+    // Every request is committed before the engine gets it. So after the barrier, a listed machine whose record is
+    // missing from this replica has no record at all.
     const isCurrent = await barrier().then(
       () => true,
       () => false,

@@ -18,9 +18,12 @@ import type { RevealedSecret } from '../../worker/index.ts';
 import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
 import type { OpenDriver } from './open-driver.ts';
 
-/** Longer than any secret, so that one which begins in the part that is kept is found whole. */
+/**
+ * How many characters of a text are searched for secrets. This is longer than any secret, so a secret that begins in
+ * the kept part of the text is found whole.
+ */
 const SEARCHED_LENGTH = 128 * 1024;
-/** Every kind of token of Quorate. */
+/** Matches every kind of Quorate token. */
 const TOKEN = /\bq[a-z]\d?_[\w.-]{16,}/g;
 
 const id = z.string().min(1).max(LIMITS.nameLength);
@@ -43,7 +46,7 @@ export interface EngineLinkDependencies {
   readonly openDriver: OpenDriver;
   readonly secret: (name: string) => RevealedSecret;
   readonly logger: Logger;
-  /** Contains the folders of all pools. */
+  /** The folder that contains the folders of all pools. */
   readonly folder: string;
 }
 
@@ -62,7 +65,7 @@ export class EngineLink {
   readonly #dependencies: EngineLinkDependencies;
   readonly #options: EngineLinkOptions;
   readonly #closed = new AbortController();
-  /** The values that the driver has asked for, by name. Null: it was missing. */
+  /** The secrets that the driver has asked for, by name. The value of a missing secret is null. */
   readonly #secrets = new Map<string, string | null>();
   readonly #hidden = new Set<string>();
   readonly #calls = new Set<Promise<unknown>>();
@@ -75,7 +78,7 @@ export class EngineLink {
     setMaxListeners(0, this.#closed.signal);
   }
 
-  /** Null until a call has opened the driver. */
+  /** The traits of the driver, or null until a call has opened it. */
   get traits(): Pick<Driver, 'isOnMember' | 'isAnonymous' | 'listIntervalMs' | 'startWorker'> | null {
     return this.#driver;
   }
@@ -124,9 +127,10 @@ export class EngineLink {
     await this.close();
   }
 
-  /** Calls that are under way end with an unknown outcome. */
+  /** Closes the driver. Calls that are under way end with an unknown outcome. */
   async close(): Promise<void> {
     this.#closed.abort();
+    // Nothing uses the driver any more, so a failure to open or close it changes nothing.
     const closing = this.#opening?.then((driver) => driver.close?.()).catch(() => undefined);
     if (closing !== undefined) await withTimeout(closing, MANAGER_TIMES.closeMs);
   }

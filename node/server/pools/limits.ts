@@ -2,43 +2,45 @@ import type { BackoffLimits } from '../../../src/base/backoff.ts';
 import type { PoolProblem } from '../../../src/pools/pool.ts';
 
 export const MANAGER_LIMITS = {
-  /** Calls of one pool that are under way at one time. Each kind has its own limit, so none waits for another. */
+  /** The most concurrent calls of one pool. Each kind has its own limit, so that none waits for another. */
   starts: 16,
   stops: 8,
-  /** Commands of one pool in one proposal. */
+  /** The most commands of one pool in one proposal. */
   commandsPerRound: 128,
-  /** Entries of an engine's list. */
+  /** The most entries in an engine's list. */
   listed: 50_000,
-  /** Characters of an engine's message. The state has room for more, so the manager can add its own words. */
+  /** The most characters of an engine's message. The state has room for more, so the manager can add its own words. */
   messageLength: 500,
-  /** Pauses of a worker within `pausesWithinMs` after which its machine is replaced. */
+  /** The number of pauses of a worker within `pausesWithinMs` after which its machine is replaced. */
   pauses: 3,
   /** If it takes this many bad jobs to explain why machines end, their pool is blamed instead. */
   badJobs: 3,
-  /** The random part of a machine's name. */
+  /** The number of random bytes in a machine's name. */
   nameBytes: 10,
   /** After a round the next one waits this many times as long as it took. */
   restPerWork: 20,
 } as const;
 
 export const MANAGER_TIMES = {
-  /** Between two rounds when the state does not change, and the least time between two. */
+  /** The time between two rounds when the state does not change. */
   tickMs: 1_000,
+  /** The least time between two rounds. */
   roundGapMs: 50,
-  /** For one call of a driver. */
+  /** The timeout of one call of a driver. */
   callMs: 60_000,
   /** A stop, or the start of a worker, that takes longer no longer counts for the limit of such calls. */
   slowCallMs: 5_000,
-  /** For a dry run, which a client waits for. */
+  /** The timeout of a dry run, which a client waits for. */
   checkMs: 20_000,
-  /** What a member waits in addition when another one makes the dry run. */
+  /** The additional time that a member waits when another member makes the dry run. */
   checkMarginMs: 5_000,
-  /** For a driver to release what it holds. */
+  /** How long a driver has to release what it holds. */
   closeMs: 5_000,
-  /** After a refused change. */
+  /** The pause after a refused change. */
   refusalPauseMs: 250,
-  /** Between two lists while machines start or stop, and otherwise. */
+  /** The time between two lists while machines start or stop. */
   busyListMs: 1_000,
+  /** The time between two lists otherwise. */
   quietListMs: 30_000,
   /** A request of unknown outcome is repeated when the lists have lacked its machine for this time. */
   repeatMs: 10_000,
@@ -59,7 +61,10 @@ export const MANAGER_TIMES = {
   owedMs: 24 * 3_600_000,
   /** A problem ends this long after its pause if nothing has failed again. */
   problemKeptMs: 10 * 60_000,
-  /** For `--unreachable-exit`, and what `--idle-exit` adds to the pool's idle time. */
+  /**
+   * The value of a worker's `--unreachable-exit`, and the margin that its `--idle-exit` adds to twice the pool's idle
+   * time.
+   */
   selfExitMs: 5 * 60_000,
 } as const;
 
@@ -71,5 +76,5 @@ export const PAUSES: Readonly<Record<PoolProblem['kind'], BackoffLimits>> = {
   machine: { minMs: 5_000, maxMs: 10 * 60_000 },
 };
 
-/** Between two stops of a machine that is still listed, and between two tries to start its worker. */
+/** The delays between two stops of a machine that is still listed, and between two tries to start its worker. */
 export const REPEATS: BackoffLimits = { minMs: 500, maxMs: 15_000 };

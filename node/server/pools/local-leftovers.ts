@@ -3,7 +3,7 @@ import { sleep } from '../../../src/async/sleep.ts';
 import { MANAGER_TIMES } from './limits.ts';
 
 export interface LocalLeftoversDependencies {
-  /** Contains the folders of all pools. */
+  /** The folder that contains the folders of all pools. */
   readonly folder: string;
   readonly manages: (pool: string) => boolean;
   readonly logger: Logger;
@@ -23,7 +23,7 @@ export class LocalLeftovers {
     this.#dependencies = dependencies;
   }
 
-  /** At the start, and whenever the member has given up a pool. */
+  /** Starts a sweep. It is called at the start, and whenever the member has given up a pool. */
   wake(): void {
     this.#isDue = true;
     this.#sweeping ??= this.#sweep();

@@ -10,7 +10,10 @@ interface Identity {
   readonly urls: readonly string[];
 }
 
-/** It depends on nothing else, so that a successor repeats exactly the same request. */
+/**
+ * Builds the request for a machine. The result depends only on the arguments, so that a later manager repeats exactly
+ * the same request.
+ */
 export function machineRequest(settings: PoolSettings, { name, token, urls }: Identity): MachineRequest {
   const { total, declared = {} } = settings.machine;
   const { lifetimeMs, jobsPerMachine, ca } = settings;

@@ -18,7 +18,9 @@ const MODULES: Readonly<Record<DriverKind, () => Promise<DriverModule>>> = {
   command: () => import('../../pools/command/driver.ts'),
 };
 
-/** Loads the code of a driver at its first use. The schemas of its kind must have checked the options and the engine. */
+/**
+ * Loads the code of a driver at its first use. The schemas of its kind must have checked the options and the engine.
+ */
 export const openDriver: OpenDriver = async (kind, context) => {
   await mkdir(context.folder, { recursive: true, mode: 0o700 });
   return (await MODULES[kind]()).openDriver(context as DriverContext<never, never>);

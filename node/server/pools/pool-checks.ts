@@ -74,7 +74,7 @@ export class PoolChecks {
     // A secret may have been set a moment ago.
     await replica.barrier();
     const draft = { name, settings: withPlatform(replica.state, toPoolSettings(checkPoolFile(parseJson(file)))) };
-    // Its token admits nothing, because the machine has no record.
+    // The token in the request admits nothing, because the machine has no record.
     const request = this.#requestOf(draft, machineName(name, randomBytes(MANAGER_LIMITS.nameBytes)));
     const link = this.#openLink(draft, MANAGER_TIMES.checkMs);
     try {

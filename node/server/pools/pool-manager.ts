@@ -38,7 +38,7 @@ export class PoolManager {
   #link: EngineLink;
   /** `behind`: this replica may lack changes of the pool, such as a proposal whose outcome is unknown. */
   #phase: 'behind' | 'waiting' | 'ready' | 'stopped' = 'behind';
-  /** After a refusal, so that a wrong command cannot fill the log. */
+  /** The end of the pause after a refusal, which keeps a wrong command from filling the log. */
   #pausedUntil = 0;
   /** Whether only lists have caused the pool's problem, so that a list can end it. */
   #hasListProblem = false;
@@ -52,7 +52,7 @@ export class PoolManager {
     this.#calls = new EngineCalls({ ...dependencies, barrier, link: () => this.#link });
   }
 
-  /** A pause or a drain may be over before the next round. */
+  /** Notes a pause or a drain of a worker at once, because either may be over before the next round. */
   runnerChanged({ worker, paused, state }: RunnerRecord): void {
     if (worker?.machine === undefined) return;
     if (paused !== undefined) this.#calls.notePause(worker.machine, paused);
@@ -60,9 +60,13 @@ export class PoolManager {
       this.#calls.note(worker.machine, { leavingAt: this.#dependencies.now() });
   }
 
-  /** Does nothing while the previous round is being committed. @param decision of the current state */
+  /**
+   * Compares the records with the engine, calls the engine and commits the changes. Does nothing while the previous
+   * round is being committed.
+   * @param decision the decision for the current state
+   */
   async round(pool: Pool, records: readonly Machine[], decision: PoolDecision): Promise<void> {
-    if (this.#phase === 'behind') return this.#await(() => this.#dependencies.replica.barrier());
+    if (this.#phase === 'behind') return this.#runExclusively(() => this.#dependencies.replica.barrier());
     if (this.#phase !== 'ready' || this.#dependencies.now() < this.#pausedUntil) return;
     const hasNewSecrets = this.#link.hasChangedSecrets();
     this.#follow(pool, hasNewSecrets);
@@ -73,7 +77,7 @@ export class PoolManager {
     if (failure !== null) this.#calls.fail(failure);
     const removals = steps.flatMap((step) => (step.kind === 'remove' ? this.#remove(step) : []));
     const ending = records.filter((one) => isEnding(one, this.#dependencies.now()));
-    const wanted = decided(decision, steps, ending).filter((change) => !this.#mayHaveWorker(change));
+    const wanted = changesFromDecision(decision, steps, ending).filter((change) => !this.#mayHaveWorker(change));
     this.#countAbandoned(wanted);
     const request = Math.min(decision.request, this.#vacancies(records, steps));
     const outcomes = this.#calls.takeOutcomes();
@@ -88,10 +92,10 @@ export class PoolManager {
       ...wanted,
     ].slice(0, MANAGER_LIMITS.commandsPerRound);
     this.#callEngine(records, steps, outcomes.changes, changes);
-    if (changes.length > 0) await this.#await(() => this.#commit(changes));
+    if (changes.length > 0) await this.#runExclusively(() => this.#commit(changes));
   }
 
-  /** The machines continue. */
+  /** Stops managing the pool. Its machines keep running. */
   async stop(): Promise<void> {
     this.#phase = 'stopped';
     await this.#link.close();
@@ -149,7 +153,10 @@ export class PoolManager {
     return state === 'stopping' || isBusy ? [] : [{ kind: 'stop', name, message }];
   }
 
-  /** The problem outlasts a late machine. Otherwise nobody would notice a pool whose jobs always run elsewhere. */
+  /**
+   * Counts a failure for each late machine that is given up, so that the problem outlasts the machine. Otherwise nobody
+   * would notice a pool whose jobs always run elsewhere.
+   */
   #countAbandoned(changes: readonly MachineChange[]): void {
     const { replica, now } = this.#dependencies;
     for (const change of changes) {
@@ -163,7 +170,10 @@ export class PoolManager {
     }
   }
 
-  /** Machines without a record count for the maximum too. That is a problem if they fill it, and outlast their stops. */
+  /**
+   * Returns how many more machines the pool may have. Machines without a record count for the maximum too, and are
+   * reported as a problem if they fill it and outlast their stops.
+   */
   #vacancies(records: readonly Machine[], steps: readonly Step[]): number {
     const calls = this.#calls;
     const ids = new Set(
@@ -202,7 +212,10 @@ export class PoolManager {
     return afterFailure(problem, failure, now);
   }
 
-  /** Only this member remembers the machines that have ended, so the others need its word. */
+  /**
+   * Returns the change that records a new mismatch. Only this member remembers the machines that have ended, so the
+   * others must read it from the state.
+   */
   #newMismatch({ mismatch }: PoolDecision): readonly MachineChange[] {
     const message = mismatch?.slice(0, MANAGER_LIMITS.messageLength).toWellFormed() ?? null;
     return message === (this.#pool.mismatch ?? null) ? [] : [{ kind: 'mismatch', message }];
@@ -250,7 +263,10 @@ export class PoolManager {
     calls.listIfDue(isBusy ? MANAGER_TIMES.busyListMs : MANAGER_TIMES.quietListMs, read);
   }
 
-  /** An anonymous machine can have a worker that came with the shared token, and is tied to no record. */
+  /**
+   * Whether an anonymous machine may be running jobs. It can have a worker that came with the shared token and is tied
+   * to no record.
+   */
   #runsJobs(id: string): boolean {
     if (this.#calls.traits.isAnonymous !== true) return false;
     const { state, addresses = [] } = this.#calls.listing?.machines.find((entry) => entry.id === id) ?? {};
@@ -260,7 +276,10 @@ export class PoolManager {
     );
   }
 
-  /** A machine seems unneeded when its own worker has taken the job before a list has shown its addresses. */
+  /**
+   * Whether the change stops a machine that may already have a worker. A machine seems unneeded when its own worker has
+   * accepted the job before a list has shown its addresses.
+   */
   #mayHaveWorker(change: MachineChange): boolean {
     const { listing, traits } = this.#calls;
     if (change.kind !== 'stop' || (listing !== null && traits.isAnonymous !== true)) return false;
@@ -278,7 +297,10 @@ export class PoolManager {
     });
   }
 
-  /** Each change is a command of its own, so that a refused one holds up no other. */
+  /**
+   * Commits the changes and starts the requested machines. Each change is a command of its own, so that a refused one
+   * holds up no other.
+   */
   async #commit(changes: readonly MachineChange[]): Promise<void> {
     const { replica, logger, requestOf, now } = this.#dependencies;
     const { name: pool, revision } = this.#pool;
@@ -297,19 +319,19 @@ export class PoolManager {
       }
       logger[change.kind === 'problem' && change.problem !== null ? 'warn' : 'info']({ change }, 'changed a pool');
       const machine = change.kind === 'request' ? replica.state.machines.get(change.name) : undefined;
-      if (machine?.state !== 'requested' || !this.#isInOffice()) continue;
+      if (machine?.state !== 'requested' || !this.#isStillManager()) continue;
       // If the settings have changed meanwhile, a later round starts it with the new ones.
       if (replica.state.pools.get(pool)?.revision === revision)
         this.#calls.start(requestOf(this.#pool, machine.name), 'first');
     }
   }
 
-  #isInOffice(): boolean {
+  #isStillManager(): boolean {
     const { manager } = this.#dependencies.replica.state.pools.get(this.#pool.name) ?? {};
     return this.#phase !== 'stopped' && manager?.epoch === this.tenure.epoch;
   }
 
-  async #await(work: () => Promise<void>): Promise<void> {
+  async #runExclusively(work: () => Promise<void>): Promise<void> {
     this.#phase = 'waiting';
     let next: 'ready' | 'behind' = 'ready';
     try {
@@ -318,14 +340,17 @@ export class PoolManager {
       this.#dependencies.logger.debug({ err }, 'the manager of a pool cannot reach the leader; trying again');
       next = 'behind';
     }
-    if (!this.#isInOffice()) return;
+    if (!this.#isStillManager()) return;
     this.#phase = next;
     if (next === 'ready') this.#dependencies.wake();
   }
 }
 
-/** The decision does not know which machines are defective or ending by themselves, so it has no say about those. */
-function decided(
+/**
+ * Returns the changes that the decision asks for. Those for defective or ending machines are left out, because the
+ * decision does not know about these conditions.
+ */
+function changesFromDecision(
   { undrain, drain, stop }: PoolDecision,
   steps: readonly Step[],
   ending: readonly Machine[],
@@ -339,7 +364,7 @@ function decided(
   ].filter(({ name }) => !removed.has(name));
 }
 
-/** Its worker is lost, or has just interrupted its jobs in order to leave. */
+/** Whether the machine's worker is lost, or has just interrupted its jobs in order to leave. */
 function isEnding({ state, lostAt, interrupted, lastEndedAt = 0 }: Machine, now: Timestamp): boolean {
   return (
     lostAt !== undefined ||

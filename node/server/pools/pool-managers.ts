@@ -18,7 +18,7 @@ export class PoolManagers {
   readonly #managers = new Map<string, PoolManager>();
   #history = new PoolHistory();
   #next: { readonly timer: NodeJS.Timeout; readonly at: number } | null = null;
-  /** By the monotonic clock. */
+  /** The earliest time for the next round, on the monotonic clock. */
   #earliest = 0;
   #isStopped = false;
 
@@ -36,7 +36,10 @@ export class PoolManagers {
     if (this.#managers.size > 0 || events.some(({ kind }) => kind === 'pool')) this.wake();
   }
 
-  /** Must also be called at the start, and when a snapshot has replaced the state. */
+  /**
+   * Schedules a round as soon as possible. It must also be called at the start, and when a snapshot has replaced the
+   * state.
+   */
   wake(): void {
     if (this.#member.replica.state.pools.size > 0 || this.#managers.size > 0) this.#roundIn(0);
   }

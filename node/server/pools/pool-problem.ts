@@ -5,17 +5,21 @@ import type { PoolProblem } from '../../../src/pools/pool.ts';
 import type { WatchedMachine, Failure } from './compare-machines.ts';
 import { MANAGER_TIMES, PAUSES } from './limits.ts';
 
+/** The observations from which `isSolved` judges a pool. */
 export interface Evidence {
   readonly now: Timestamp;
   readonly machines: readonly WatchedMachine[];
   readonly jobsPerMachine: number | undefined;
-  /** Machines end under their jobs, so one that lasts proves nothing. */
+  /** Whether machines have been ending under their jobs, so that an idle machine that lasts proves nothing. */
   readonly needsJob: boolean;
   /** When the engine was last asked for a list, if it answered. */
   readonly listedAt: Timestamp | null;
 }
 
-/** Failures during a pause began before it, so ten machines that fail together count once. */
+/**
+ * Returns the pool's problem after a failure. A failure during a pause began before the pause and changes nothing, so
+ * ten machines that fail together count once.
+ */
 export function afterFailure(
   problem: PoolProblem | null,
   { kind, message, source }: Failure,
@@ -23,10 +27,10 @@ export function afterFailure(
 ): PoolProblem {
   if (problem !== null && now < problem.retryAt) return problem;
   const before = problem?.failures ?? 0;
-  if (source === 'job')
-    return problem !== null && before > 0
-      ? problem
-      : { kind, message, since: problem?.since ?? now, failures: 0, retryAt: now };
+  if (source === 'job') {
+    if (problem !== null && before > 0) return problem;
+    return { kind, message, since: problem?.since ?? now, failures: 0, retryAt: now };
+  }
   const retryAt = now + backoffMs(before, PAUSES[kind]);
   return { kind, message, since: problem?.since ?? now, failures: before + 1, retryAt };
 }
@@ -49,7 +53,7 @@ export function isSolved(
   return machines.some(({ machine, runner, notes }) => {
     const { requestedAt, joinedAt, lostAt, lacks, hasWorked, attempts = 0, lastEndedAt = 0 } = machine;
     if (joinedAt === undefined) return false;
-    // Any machine can show that a job was at fault, but only a new one that machines start.
+    // Any machine can show that a job was at fault, but only a newly requested one can show that machines start.
     if ((problem.failures === 0 ? Math.max(joinedAt, lastEndedAt) : requestedAt) < failedAt) return false;
     if (problem.kind !== 'machine') return true;
     if (needsJob || lostAt !== undefined || lacks !== undefined || notes.pauses !== undefined) return false;
