@@ -14,7 +14,7 @@ export interface NewCluster {
   readonly clusterId: string;
   /** `forget`: the new cluster has another key and cannot decrypt the values. */
   readonly secrets: 'keep' | 'forget';
-  /** Absent: the level stays. */
+  /** The level to which the cluster is raised. If it is absent, the level stays. */
   readonly level?: number;
 }
 
@@ -24,8 +24,8 @@ export interface ClusterFork {
 }
 
 /**
- * Returns the entries to append to a log so that one node continues as a new cluster: a configuration in which it is the
- * only voter, and the command that gives the state the new cluster's id and removes the other nodes from it.
+ * Returns the entries to append to a log so that one node continues as a new cluster: a configuration in which it is
+ * the only voter, and the command that gives the state the new cluster's id and removes the other nodes from it.
  * @param committed the index up to which the entries were known to be committed
  */
 export function forkCluster(

@@ -8,7 +8,7 @@ import type { DataFolder } from '../storage/data-folder.ts';
 
 export const COPIED_FILE = 'copied.json';
 
-/** The member `witness` has refused this node, because its data folder is a copy. */
+/** The record that the member `witness` has refused this node, because its data folder is a copy. */
 const copyRefusal = z.object({ witness: nodeId, kind: copyKindSchema });
 export type CopyRefusal = z.output<typeof copyRefusal>;
 

@@ -19,12 +19,12 @@ export interface Survivor {
    */
   readonly lastTerm: Term;
   readonly lastIndex: Index;
-  /** The last index that is known to be committed; more may be. */
+  /** The last index that is known to be committed. Later entries may be committed too. */
   readonly commitIndex: Index;
   readonly members: readonly FormerMember[];
-  /** The address of the cluster's bucket, as far as this node has applied the log; null: it has none. */
+  /** The address of the cluster's bucket, as far as this node has applied the log, or null if the cluster has none. */
   readonly bucket: string | null;
-  /** How the state of this node differs from that of the majority; null: it is not known to. */
+  /** How the state of this node differs from that of the majority, or null if no difference is known. */
   readonly wrongState: WrongState | 'unknown' | null;
 }
 
@@ -130,8 +130,9 @@ async function readState(
 }
 
 /**
- * Writes the cluster id of the folder first: from then on, members of the old cluster do not communicate with this node,
- * and an interrupted recovery is repeated. The entries are appended to the log last, which completes the recovery.
+ * Makes the survivor the only voter of a new cluster. The cluster id of the folder is written first: from then on,
+ * members of the old cluster do not communicate with this node, and an interrupted recovery is repeated. The entries
+ * are appended to the log last, which completes the recovery.
  */
 async function recover(folder: DataFolder, log: LogStore, survivor: Survivor): Promise<string> {
   const { nodeId, lastIndex, commitIndex } = survivor;

@@ -15,9 +15,9 @@ import { COPIED_FILE } from './copied-folder.ts';
 import { type Succession, successionText } from './succession.ts';
 
 /**
- * Gives a node whose log can no longer be trusted a new ID. The decision is written to `rejoin.json` first, and that
- * file is removed once the cluster has accepted the node. Every step in between can be repeated, so that no crash
- * leaves the old ID with an empty log, which could vote a second time.
+ * The contents of `rejoin.json`. A rejoin gives a new id to a node whose log can no longer be trusted. The decision is
+ * written to this file first, and the file is removed once the cluster has accepted the node. Every step in between can
+ * be repeated, so that no crash leaves the old id with an empty log, which could vote a second time.
  */
 const rejoiningSchema = z.strictObject({
   token: z.string(),
@@ -33,7 +33,7 @@ type Rejoining = z.infer<typeof rejoiningSchema>;
 export interface PreparedRejoin {
   /** The member that is removed. Null if its key cannot be read, or if the folder is a copy. */
   readonly former: NodeId | null;
-  /** The original may still run, so only the operator may remove it. */
+  /** Whether the folder was a copy. The original may still run, so only the operator may remove that member. */
   readonly isCopy: boolean;
   readonly nodeId: NodeId;
   /** The folder with the old files. */
@@ -78,7 +78,7 @@ async function decide(folder: DataFolder, { clusterId }: JoinToken): Promise<Dec
   const key = await createNodeKey();
   return {
     nodeKey: Buffer.from(encodeNodeKey(key)).toString('base64url'),
-    succession: former === null ? null : await succeed(former, clusterId, nodeIdOf(key)),
+    succession: former === null ? null : await signSuccession(former, clusterId, nodeIdOf(key)),
     aside: await freeName(folder.path),
   };
 }
@@ -108,7 +108,10 @@ export async function pendingRejoin(folder: DataFolder): Promise<PendingRejoin |
   return { token: decodeJoinToken(rejoining.token), succession: rejoining.succession };
 }
 
-/** The new key is written last: if it exists, everything is done, unless the token now belongs to another cluster. */
+/**
+ * Carries out the decision in `rejoin.json`. The new key is written last, so once it exists everything is done, unless
+ * the token now belongs to another cluster.
+ */
 async function finishRejoin(folder: DataFolder): Promise<void> {
   const rejoining = await readRejoining(folder);
   if (rejoining === null) return;
@@ -136,7 +139,10 @@ async function setAside({ path }: DataFolder, rejoining: Rejoining): Promise<voi
   }
 }
 
-/** A recovered cluster has another id and the same key; after a rotation it is the other way round. */
+/**
+ * Checks that the token has the folder's cluster id or its key. A recovered cluster has another id and the same key,
+ * and after a rotation it is the other way round.
+ */
 async function expectSameCluster(folder: DataFolder, token: JoinToken): Promise<void> {
   if (folder.format.clusterId === token.clusterId) return;
   const key = await folder.readSecret('cluster.key');
@@ -151,16 +157,20 @@ async function readFormerKey(folder: DataFolder): Promise<PrivateKey | null> {
   try {
     return decodeNodeKey(Buffer.from(text.trim(), 'base64url'));
   } catch {
+    // A damaged key cannot sign the succession, so the node rejoins without one.
     return null;
   }
 }
 
-async function succeed(formerKey: PrivateKey, clusterId: string, successor: NodeId): Promise<Succession> {
+async function signSuccession(formerKey: PrivateKey, clusterId: string, successor: NodeId): Promise<Succession> {
   const former = nodeIdOf(formerKey);
   return { former, proof: await signAs(formerKey, successionText(clusterId, former, successor)) };
 }
 
-/** @throws Fault `corrupt` */
+/**
+ * Reads `rejoin.json`, or returns null if no rejoin is pending.
+ * @throws Fault `corrupt`
+ */
 export async function readRejoining(folder: Pick<DataFolder, 'readSecret'>): Promise<Rejoining | null> {
   const text = await folder.readSecret('rejoin.json');
   if (text === null) return null;

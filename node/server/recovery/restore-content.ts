@@ -28,18 +28,21 @@ export type WriteContent = (put: PutBlob) => Promise<ContentSource>;
 export interface NewStorage extends Pick<BucketRecord, 'address' | 'spaceBytes'> {
   /** The prefix, as this process reaches it. */
   readonly target: Target;
-  /** Absent: each member uses those of its machine. */
+  /** The credentials for the bucket. If they are absent, each member uses those of its machine. */
   readonly credentials: StoredCredentials | undefined;
 }
 
 export interface RestoredContent {
   readonly content: ContentSource;
   readonly bucket: BucketRecord | null;
-  /** To be called when the data folder is complete. @throws as `BucketImport.handOver` */
+  /**
+   * Hands the bucket over to the new cluster. It must be called when the data folder is complete.
+   * @throws as `BucketImport.handOver`
+   */
   readonly handOver: () => Promise<void>;
 }
 
-/** Fills a new blob store. @param level of the new cluster */
+/** Restores the content into a new blob store. `level` is that of the new cluster. */
 export async function restoreToDisk(
   writeContent: WriteContent,
   { folder, level, keepUntil }: { readonly folder: string; readonly level: number; readonly keepUntil: Timestamp },
@@ -66,7 +69,10 @@ export async function restoreToDisk(
   }
 }
 
-/** Fills a new prefix. @throws as `BucketImport` */
+/**
+ * Restores the content into a new prefix of a bucket.
+ * @throws as `BucketImport`
+ */
 export async function restoreToBucket(
   writeContent: WriteContent,
   { target, credentials, address, spaceBytes }: NewStorage,
@@ -90,8 +96,8 @@ export async function restoreToBucket(
 }
 
 /**
- * When the last retention of the jobs and pipelines of a state ends. A bucket deletes content after its retention, and a
- * backup does not record that of each blob.
+ * Returns the time at which the last retention of a state's jobs and pipelines ends. A bucket deletes content after its
+ * retention, and a backup does not record the retention of each blob.
  */
 export async function lastRetentionEnd(store: Pick<StateStore, 'jobs'>, now: Timestamp): Promise<Timestamp> {
   let last = now + LIMITS.pipelineTtlMs;

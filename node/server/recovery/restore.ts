@@ -33,18 +33,18 @@ const READ_BYTES = 1024 * 1024;
 
 /** A backup that is about to be restored. */
 export interface RestoreSource {
-  /** For messages. */
+  /** The name of the backup in messages. */
   readonly name: string;
   /** The bytes of a backup file. */
   readonly state: AsyncGenerator<Uint8Array, void>;
-  /** As `SecretSealer.exportKeys` returned them. Null: the values of secrets are forgotten. */
+  /** The keys as `SecretSealer.exportKeys` returned them. If they are null, the values of secrets are forgotten. */
   readonly keys: readonly string[] | null;
   readonly writeContent: WriteContent;
 }
 
 export interface RestoreOptions extends Pick<Succession, 'original'> {
   readonly layers: readonly StateLayer[];
-  /** Absent: the content goes into the data folder. */
+  /** The bucket for the content. If it is absent, the content goes into the data folder. */
   readonly storage?: NewStorage | undefined;
   /** Called before the content of a cluster that had a bucket goes into the data folder. */
   readonly onBucketToDisk?: () => Promise<void>;
@@ -88,7 +88,7 @@ export async function restore(source: RestoreSource, dataDir: string, options: R
   }
 }
 
-/** A backup file, which has only the state. */
+/** Returns the source for a backup file, which has only the state and no content. */
 export function fileSource(file: string): RestoreSource {
   async function* read(): AsyncGenerator<Uint8Array, void> {
     await using backup = await openBackup(file);
@@ -107,21 +107,30 @@ async function openBackup(file: string): Promise<FileHandle> {
   }
 }
 
-/** The record of a bucket cannot be written into a state of an earlier level. @throws Rejection `needsUpgrade` */
+/**
+ * Checks the level of the backup, because the record of a bucket cannot be written into a state of an earlier level.
+ * @throws Rejection `needsUpgrade`
+ */
 function expectLevelOfBuckets({ level }: BackupHead): void {
   if (levelHas(level, 'bucket')) return;
   const need = `a bucket needs a backup of level ${FEATURES.bucket}, and this one has level ${level}`;
   throw new Rejection('needsUpgrade', `${need}: restore it without --storage, and run quorate storage set afterwards`);
 }
 
-/** Whether the folder is the root of a file system, which cannot be replaced. @throws as `expectNoData` */
+/**
+ * Whether the folder is the root of a file system, which cannot be replaced.
+ * @throws as `expectNoData`
+ */
 async function isEmptyVolume(dataDir: string): Promise<boolean> {
   const there = await statIfThere(dataDir);
   if (there === null) return false;
   return (await expectNoData(dataDir)).length > 0 || there.dev !== (await stat(dirname(dataDir))).dev;
 }
 
-/** Returns the entries that a volume without data may have. @throws Rejection `conflict` if there are others */
+/**
+ * Returns the entries of the folder, if they are only those that a volume without data may have.
+ * @throws Rejection `conflict` if there are others
+ */
 async function expectNoData(dataDir: string): Promise<readonly string[]> {
   const names = await readdir(dataDir);
   if (names.every((name) => name === 'lost+found' || name === RESTORING)) return names;
@@ -137,7 +146,10 @@ async function removedOnError<Result>(building: string, work: Promise<Result>): 
   }
 }
 
-/** If this fails halfway, `building` stays, so that no node starts with a part of the data. */
+/**
+ * Moves the restored files into a volume. If this fails halfway, `building` stays, so that no node starts with a part
+ * of the data.
+ */
 async function moveContent(building: string, dataDir: string): Promise<void> {
   await removedOnError(building, expectNoData(dataDir));
   await syncFolder(dataDir);
@@ -147,7 +159,10 @@ async function moveContent(building: string, dataDir: string): Promise<void> {
   await syncFolder(dataDir);
 }
 
-/** Removes the folder of a killed restore. A running restore holds its lock. @throws Rejection `conflict` */
+/**
+ * Removes the folder of a killed restore.
+ * @throws Rejection `conflict` if a running restore holds the folder's lock
+ */
 async function removeLeftover(building: string): Promise<void> {
   if ((await statIfThere(building)) === null) return;
   await (await openDataFolder(building)).close();
@@ -158,13 +173,13 @@ async function putInPlace(building: string, dataDir: string): Promise<void> {
   try {
     await rename(building, dataDir);
   } catch (error) {
-    if (errorCode(error) === 'EBUSY' || errorCode(error) === 'EXDEV') throw isMountPoint(dataDir);
+    if (errorCode(error) === 'EBUSY' || errorCode(error) === 'EXDEV') throw mountPointRejection(dataDir);
     throw error;
   }
   await syncFolder(dirname(dataDir));
 }
 
-function isMountPoint(dataDir: string): Rejection {
+function mountPointRejection(dataDir: string): Rejection {
   const way = 'restore into a folder below it, and start the node with that one';
   return new Rejection('conflict', `${dataDir} is a mount point, which cannot be replaced atomically: ${way}`);
 }
@@ -222,8 +237,9 @@ async function writeContent(
 }
 
 /**
- * Versions before 0.3 must not join if they would misread the state: they cannot use the keys of restored secrets, and
- * from level 2 on they would subtract lost outputs from the storage of a project a second time.
+ * Returns the level of the restored cluster. Versions before 0.3 must not join if they would misread the state: they
+ * cannot use the keys of restored secrets, and from level 2 on they would subtract lost outputs from the storage of a
+ * project a second time.
  */
 function levelAfter(head: BackupHead, { keys }: RestoreSource): number {
   return head.level === FIRST_LEVEL && keys === null ? FIRST_LEVEL : Math.max(head.level, FEATURES.restoredState);

@@ -21,8 +21,9 @@ import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { loadState } from '../replica/applier.ts';
 import type { StateStore } from '../storage/ports.ts';
 
+/** What `settleState` changed in a restored state. */
 export interface Settled {
-  /** `outputs` and `logs` count attempts. */
+  /** What was dropped because its content is missing. `outputs` and `logs` count attempts. */
   readonly lost: Dropped & { readonly outputs: number; readonly logs: number };
   readonly detached: Detached;
 }
@@ -31,9 +32,9 @@ const JOBS_AT_ONCE = 64;
 const RECORDS_PER_WRITE = 2048;
 
 /**
- * Makes a restored state agree with the content that was restored with it. It changes the state without a log entry: the
- * state has only one copy yet, and later members receive it as a snapshot.
- * @param level to which the log of the restored cluster raises it
+ * Makes a restored state agree with the content that was restored with it. The state is changed without a log entry,
+ * which is safe because it has only one copy yet, and later members receive it as a snapshot.
+ * @param level the level to which the log of the restored cluster raises the state
  */
 export async function settleState(
   store: StateStore,
@@ -62,7 +63,11 @@ export async function settleState(
   return { lost: { ...dropped, outputs, logs }, detached };
 }
 
-/** Final jobs are not in memory, so all jobs are changed in the database. @returns `freed` by project */
+/**
+ * Marks the attempts whose logs or outputs are lost. Final jobs are not in memory, so all jobs are changed in the
+ * database.
+ * @returns the counts of these attempts, and the freed bytes by project
+ */
 async function settleAttempts(store: StateStore, lost: LostContent) {
   const total = { outputs: 0, logs: 0, freed: new Map<string, StoredBytes>() };
   let records: StateRecord[] = [];

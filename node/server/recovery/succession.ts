@@ -13,7 +13,11 @@ export function successionText(clusterId: string, former: NodeId, successor: Nod
   return ['quorate rejoin 1', clusterId, former, successor].join('\n');
 }
 
-/** @throws Rejection `joinRefused`: the permission to join does not include removing a member */
+/**
+ * Checks that the former member has signed its replacement, because the permission to join does not include removing a
+ * member.
+ * @throws Rejection `joinRefused`
+ */
 export async function checkSuccession(
   { former, proof }: Succession,
   clusterId: string,

@@ -6,7 +6,7 @@ import type { DataFolder } from '../storage/data-folder.ts';
 
 const NOTE = 'wrong-state.json';
 
-/** The state of a node differs from that of the majority. */
+/** How the state of a node differs from that of the majority. */
 const wrongState = z.object({
   /** The log index at which the members compared their states. */
   index: z.number(),
@@ -21,7 +21,10 @@ export async function expectNotWrong(folder: DataFolder): Promise<void> {
   if (wrong !== null) throw stateDiffers(folder.path, wrong);
 }
 
-/** How the state in the folder differs from that of the majority, as an earlier run found; null: it is not known to. */
+/**
+ * Returns how an earlier run found the state in the folder to differ from that of the majority, or null if no
+ * difference is known.
+ */
 export async function readWrongState(folder: DataFolder): Promise<WrongState | 'unknown' | null> {
   const note = await folder.readSecret(NOTE);
   return note === null ? null : (wrongState.safeParse(parseJsonOrNull(note)).data ?? 'unknown');
@@ -42,7 +45,7 @@ export async function stopWithWrongState(
   throw stateDiffers(folder.path, wrong);
 }
 
-/** Completes `the state … `. */
+/** Returns the end of a sentence that begins with "the state". */
 export function differenceText(wrong: WrongState | 'unknown'): string {
   const where = wrong === 'unknown' ? '' : ` in ${tablesText(wrong.tables)} at log index ${wrong.index}`;
   return `differs from that of the majority of the members${where}`;
