@@ -16,23 +16,23 @@ import type { Runtime } from './runtime.ts';
 type ApplierLimits = Pick<ReplicaLimits, 'unwrittenEntries' | 'unwrittenBytes'>;
 
 export interface ApplierListener {
-  /** The results of every node's proposals. The proposer ignores those of other origins. */
+  /** Receives the results of every node's proposals. The proposer ignores those of other origins. */
   results(results: ProposalResults): void;
   changed(events: readonly ChangeEvent[], index: Index): void;
-  /** The state in memory includes every entry up to `index`, and there is room for more. */
+  /** Called when the state in memory includes every entry up to `index`, and there is room for more entries. */
   applied(index: Index): void;
   configuration(entry: Extract<Entry, { kind: 'configuration' }>): void;
   /**
-   * The state after the entry at `index` is compared between members, from the key `from` on. The store was asked to
-   * write everything up to that entry, and nothing later yet.
+   * Called when the state after the entry at `index` is to be compared between members, from the key `from` on. The
+   * store has been asked to write everything up to that entry, and nothing later yet.
    */
   compare(store: StateStore, index: Index, from: string): void;
   fatal(error: unknown): void;
 }
 
-interface AppliedShare {
+interface AppliedBatch {
   readonly changes: readonly StateRecord[];
-  /** Size of the entries that made these changes. */
+  /** The size of the entries that made these changes. */
   readonly bytes: number;
   readonly index: Index;
 }
@@ -113,7 +113,7 @@ export class Applier {
       if (entry.kind === 'configuration') this.#listener.configuration(entry);
     }
     this.#wake();
-    void this.#follow(this.#store, { changes, bytes, index: this.#applied });
+    void this.#writeBatch(this.#store, { changes, bytes, index: this.#applied });
   }
 
   /** Resolves once `index` is applied to the state in memory. */
@@ -132,6 +132,7 @@ export class Applier {
   /** Replaces the state by a received snapshot. Concurrent calls run one after another. */
   replace(meta: SnapshotMeta, install: () => Promise<StateStore>): Promise<void> {
     const replacement = this.#replaced.then(() => this.#replace(meta, install));
+    // The caller gets the error from `replacement`. This chain only orders the calls.
     this.#replaced = replacement.catch(() => undefined);
     return replacement;
   }
@@ -158,7 +159,7 @@ export class Applier {
     this.#listener.compare(this.#store, index, from);
   }
 
-  /** @returns see `AppliedEntry.compareFrom` */
+  /** Applies one entry and adds its changes to `changes`. Returns its `AppliedEntry.compareFrom`. */
   #applyData(index: Index, data: Uint8Array, changes: StateRecord[]): string | null {
     const outcome = apply(this.#state, decodeEntry(data), index);
     for (const record of outcome.changes) changes.push(record);
@@ -174,7 +175,7 @@ export class Applier {
     for (const waiter of ready) waiter.resolve();
   }
 
-  async #follow(store: StateStore, { changes, bytes, index }: AppliedShare): Promise<void> {
+  async #writeBatch(store: StateStore, { changes, bytes, index }: AppliedBatch): Promise<void> {
     this.#unwrittenBytes += bytes;
     const { unwrittenEntries, unwrittenBytes } = this.#limits;
     const hasRoom = index - this.#written <= unwrittenEntries && this.#unwrittenBytes <= unwrittenBytes;

@@ -16,7 +16,10 @@ export interface EndReport extends Omit<EndedCommand, 'kind'> {
   readonly via?: NodeId;
 }
 
-/** @param placements to be called as late as possible, because it chooses jobs from the current queue */
+/**
+ * Proposes commands, followed by the placements if there are any.
+ * @param placements must be called as late as possible, because it chooses jobs from the current queue
+ */
 type Propose = (
   commands: readonly Command[],
   placements?: () => readonly Command[],
@@ -25,7 +28,7 @@ type Propose = (
 export interface AttemptReportsDependencies {
   readonly replica: Pick<Replica, 'state'>;
   readonly propose: Propose;
-  /** As `DurableEnds`. Absent: the attempts have no logs. */
+  /** Stores the logs of ends, as `DurableEnds` does. If it is absent, the attempts have no logs. */
   readonly ends?: { withLogs(commands: readonly Command[]): Promise<readonly Command[]> } | undefined;
 }
 
@@ -77,7 +80,10 @@ export class AttemptReports {
   }
 }
 
-/** Proposes each report at once. The reports of workers share proposals instead (`ReportBatcher`). */
+/**
+ * Returns a function that proposes each report at once. The reports of workers share proposals instead
+ * (`ReportBatcher`).
+ */
 export function proposeDirectly(replica: Pick<Replica, 'propose'>): Propose {
   return (commands, placements) => replica.propose(SYSTEM, [...commands, ...(placements?.() ?? [])]);
 }

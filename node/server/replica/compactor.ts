@@ -29,6 +29,7 @@ export class Compactor {
     this.#limits = limits;
   }
 
+  /** Starts a compaction if one is due and none is running. */
   consider(): void {
     if (this.#running !== null || !this.#isDue()) return;
     const { store } = this.#dependencies.applier;
@@ -46,26 +47,27 @@ export class Compactor {
     const { applied } = this.#dependencies.applier;
     const entries = applied - core.firstIndex;
     const isLong = entries > this.#limits.compactEntries || core.logBytes > this.#limits.compactBytes;
-    return isLong && this.#cut(applied) >= core.firstIndex;
+    return isLong && this.#compactableIndex(applied) >= core.firstIndex;
   }
 
   async #compact(): Promise<void> {
     const { loop, applier, log } = this.#dependencies;
     const durable = await applier.flush();
-    const index = this.#cut(durable);
+    const index = this.#compactableIndex(durable);
     if (index < loop.core.firstIndex) return;
     const meta = loop.core.snapshotMeta(index);
     await log.compact(meta);
     loop.step({ kind: 'compact', index });
   }
 
-  /** A failure does not matter while a snapshot replaces the state: there is nothing left to compact. */
+  /** Reports a failure as fatal, unless a snapshot is replacing the state, which leaves nothing to compact. */
   #failed(store: StateStore, error: unknown): void {
     const { loop, applier, fatal } = this.#dependencies;
     if (loop.restoring === null && applier.store === store) fatal(error);
   }
 
-  #cut(durable: Index): Index {
+  /** Returns the index up to which the log may be compacted, if the state is durable up to `durable`. */
+  #compactableIndex(durable: Index): Index {
     const { loop, snapshots } = this.#dependencies;
     const { core } = loop;
     const { compactBytes, keptEntries, heldEntries, heldBytes, heldForSnapshot } = this.#limits;
@@ -76,8 +78,9 @@ export class Compactor {
   }
 
   /**
-   * Every active follower has the log up to this index, or will have it with the snapshot that is being sent to it.
-   * A follower that catches up counts even while it is silent, or one pause of its process would waste the transfer.
+   * Returns the index up to which every active follower has the log, or will have it with the snapshot that is being
+   * sent to it. A follower that catches up counts even while it is silent, or one pause of its process would waste the
+   * transfer.
    */
   #leastHeld(): Index {
     const { loop, snapshots } = this.#dependencies;

@@ -25,7 +25,7 @@ export const CONTROL = new MemberProtocol([
     'propose',
     z.object({
       proposals: z.array(proposal).max(entryProposals).readonly(),
-      /** Members of version 0.1 send none. */
+      /** The tokens that authorized the proposals. Members of version 0.1 send none. */
       tokens: z.array(presentedToken).max(entryProposals).readonly().default([]),
     }),
     answer,

@@ -5,7 +5,7 @@ import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { PrincipalReader } from '../../../src/state/member.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
 
-/** Secrets of tokens that no longer exist are removed when there are more than this besides the others. */
+/** The secrets of deleted tokens are removed once the remembered secrets outnumber the tokens by this many. */
 const OUTDATED_SECRETS = 1_000;
 
 /** A token that a client has presented to a node. The state has only hashes of secrets. */
@@ -34,7 +34,7 @@ export class ForwardedPrincipals {
     this.#dependencies = dependencies;
   }
 
-  /** Must be called when a client has authenticated at this node. */
+  /** Remembers the secret of a token. It must be called when a client has authenticated at this node. */
   remember({ id, secret }: PresentedToken): void {
     if (this.#secrets.has(id)) return;
     const { tokens } = this.#dependencies.state();
@@ -44,7 +44,7 @@ export class ForwardedPrincipals {
     this.#secrets.set(id, secret);
   }
 
-  /** The tokens that authorized these proposals of this node, for the leader. */
+  /** Returns the tokens that authorized these proposals of this node, to be sent to the leader with them. */
   tokensOf(proposals: readonly Uint8Array[]): readonly PresentedToken[] {
     const ids = new Set(proposals.map((proposal) => this.#reader.read(proposal)?.token ?? null));
     return [...ids].flatMap((id) => {
@@ -65,7 +65,7 @@ export class ForwardedPrincipals {
     if (!clusterHas(state(), 'forwardedTokenSecrets')) return proposals;
     const principals = proposals.map((proposal) => this.#reader.read(proposal));
     const ids = new Set(principals.flatMap((principal) => principal?.token ?? []));
-    // The member may already have applied that the token was created.
+    // The forwarding member may have applied the creation of a token before this node has.
     if ([...ids].some((id) => !state().tokens.has(id))) await catchUp();
     const secrets = new Map(tokens.map(({ id, secret }) => [id, secret]));
     const forged = new Set([...ids].filter((id) => !this.#hasSecret(id, secrets.get(id))));
@@ -80,7 +80,10 @@ export class ForwardedPrincipals {
     return authentic;
   }
 
-  /** A token that does not exist, for example because it was revoked, is refused when the proposal is applied. */
+  /**
+   * Whether the secret is that of the token. A token that does not exist, for example because it was revoked, passes
+   * here and is refused when the proposal is applied.
+   */
   #hasSecret(id: TokenId, secret: string | undefined): boolean {
     const record = this.#dependencies.state().tokens.get(id);
     if (record === undefined) return true;

@@ -3,17 +3,20 @@ import type { TimingConfig } from '../config/config.ts';
 
 /** Internal limits of the replica. Clients notice them only as `overloaded`. */
 export const REPLICA_LIMITS = {
-  /** Encoded proposals of one log entry. */
+  /** The most bytes and the most proposals in one log entry. */
   entryBytes: 256 * 1024,
   entryProposals: 4096,
-  /** One encoded proposal: an entry that is larger than a frame between members could never be replicated. */
+  /**
+   * The most bytes of one encoded proposal. An entry that is larger than a frame between members could never be
+   * replicated.
+   */
   proposalBytes: 16 * 1024 * 1024,
-  /** Proposals of this node that wait for their result. */
+  /** The number and total size of this node's proposals that may wait for their result. */
   pendingProposals: 20_000,
   pendingProposalBytes: 64 * 1024 * 1024,
-  /** Reads that wait for a confirmed index. */
+  /** The number of reads that may wait for a confirmed index. */
   pendingReads: 20_000,
-  /** Entries applied in the heap and not yet written to the state's database. */
+  /** The number and total size of entries that may be applied in memory but not yet written to the state's database. */
   unwrittenEntries: 4096,
   unwrittenBytes: 16 * 1024 * 1024,
   /** The log is compacted when it has this much, including what the last compaction kept. */
@@ -24,27 +27,30 @@ export const REPLICA_LIMITS = {
   /** The log may grow to this size while an active follower lacks older entries. */
   heldEntries: 100_000,
   heldBytes: 256 * 1024 * 1024,
-  /** Both are this many times larger while a follower fetches a snapshot and catches up, which can take many minutes. */
+  /**
+   * The factor on `heldEntries` and `heldBytes` while a follower fetches a snapshot and catches up, which can take many
+   * minutes.
+   */
   heldForSnapshot: 8,
 } as const;
 
 export const REPLICA_TIMES = {
   /** A proposal without a result is sent again after this time, because its leader may have failed. */
   reproposeMs: 1_000,
-  /** The time doubles with each attempt, up to this. */
+  /** The limit for `reproposeMs`, which doubles with each attempt. */
   reproposeMaxMs: 8_000,
   /** The caller receives `timedOut` after this time. */
   proposalDeadlineMs: 30_000,
   /** A proposal that could not be sent to any leader within this time fails. It has certainly not been applied. */
   leaderlessMs: 10_000,
   /**
-   * A membership change also fails with `timedOut`. This is shorter than `proposalDeadlineMs`, because a node that
-   * forwarded the change waits that long for the response.
+   * A membership change fails with `timedOut` after this time. It is shorter than `proposalDeadlineMs`, because a node
+   * that forwarded the change waits that long for the response.
    */
   changeDeadlineMs: 10_000,
   readDeadlineMs: 10_000,
   forwardTimeoutMs: 5_000,
-  /** Pause between attempts while no leader is known or after the leader refused. */
+  /** The pause between attempts while no leader is known or after the leader refused. */
   retryPauseMs: 20,
   /** A follower gives up a snapshot when nothing has arrived for this long. */
   snapshotStallMs: 5 * 60_000,
@@ -60,7 +66,10 @@ export const REPLICA_TIMES = {
 export type ReplicaLimits = Readonly<Record<keyof typeof REPLICA_LIMITS, number>>;
 export type ReplicaTimes = Readonly<Record<keyof typeof REPLICA_TIMES, number>>;
 
-/** Converts times to ticks. The sizes suit one sync of the log and one frame between members. */
+/**
+ * Returns the options of the Raft core, with times converted to ticks. The sizes suit one sync of the log and one frame
+ * between members.
+ */
 export function raftOptions(timing: TimingConfig): RaftOptions {
   return {
     electionTicks: Math.max(2, Math.round(timing.electionMs / timing.tickMs)),
@@ -69,7 +78,7 @@ export function raftOptions(timing: TimingConfig): RaftOptions {
     maxAppendBytes: 1024 * 1024,
     maxInflightAppends: 64,
     maxInflightBytes: 16 * 1024 * 1024,
-    // The same as the limit of one entry of commands. The event loop is blocked while these entries are applied.
+    // This equals the limit of one entry of commands. The event loop is blocked while these entries are applied.
     maxApplyBytes: 256 * 1024,
     reads: 'readIndex',
   };

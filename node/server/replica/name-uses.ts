@@ -5,7 +5,7 @@ import { manifestOf, unrecordedMs } from '../../../src/state/member.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
 import type { StateAccess } from './state-access.ts';
 
-/** For what the cluster does with names on behalf of a job or a client. */
+/** The identity with which the cluster uses names on behalf of a job or a client. */
 export const CLUSTER: Identity = { principal: SYSTEM, scopes: [] };
 
 type DebugLogger = { debug(fields: object, message: string): void };
@@ -14,7 +14,7 @@ type DebugLogger = { debug(fields: object, message: string): void };
 export class NameUses {
   readonly #state: Pick<StateAccess, 'propose'>;
   readonly #logger: DebugLogger;
-  /** Many jobs may begin with the same cache at once. */
+  /** The proposals under way, shared by name because many jobs may begin with the same cache at once. */
   readonly #recording = new SharedTasks<unknown>();
 
   constructor(state: Pick<StateAccess, 'propose'>, logger: DebugLogger) {
@@ -22,12 +22,15 @@ export class NameUses {
     this.#logger = logger;
   }
 
-  /** Returns at once. A use that cannot be recorded changes nothing for the user: a later one will be. */
+  /**
+   * Records the use of a name in the background. A failure changes nothing for the user, because a later use is
+   * recorded instead.
+   */
   record(identity: Identity, name: ContentName): void {
     if (needsRenewal(name, Date.now())) this.#propose(identity, name);
   }
 
-  /** Like `record`, for a tag or a manifest that is pulled or run. The use is recorded at the manifest. */
+  /** Records that a tag or a manifest is pulled or run, as `record` does. The use is recorded at the manifest. */
   recordImage(state: Pick<ClusterState, 'names' | 'projects'>, image: ContentName): void {
     const manifest = manifestOf(state.names, image);
     if (manifest === undefined || Date.now() - manifest.usedAt <= unrecordedMs(state, image.project)) return;

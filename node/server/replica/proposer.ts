@@ -1,7 +1,7 @@
 import type { Refusal } from '../../../raft/index.ts';
 import type { Principal } from '../../../src/access/auth.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
-import { assert, Fault, Rejection, unreachable } from '../../../src/base/errors.ts';
+import { assert, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { encodeProposal, packEntry, type ProposalResults } from '../../../src/state/member.ts';
 import type { Command, CommandResult } from '../../../src/state/index.ts';
@@ -10,7 +10,7 @@ import type { Runtime, Timer } from './runtime.ts';
 
 /** The parts of consensus and of the network that the proposer uses. */
 export interface ProposalPort {
-  /** The leader as this node knows it. */
+  /** Returns the leader as this node knows it. */
   leader(): NodeId | null;
   isLeader(): boolean;
   /** Whether a sync of this node's log is in progress. Proposals wait and share the next one. */
@@ -31,8 +31,9 @@ export interface ProposerOptions {
 }
 
 /**
- * `thisTerm`: for a decision that follows from what only this leader knows. It is never sent to another leader, so it
- * takes effect before the first entry of the next one, or not at all.
+ * The terms in which a proposal may take effect. `thisTerm` is for a decision that follows from what only this leader
+ * knows. Such a proposal is never sent to another leader, so it takes effect before the first entry of the next one, or
+ * not at all.
  */
 export type Validity = 'anyTerm' | 'thisTerm';
 
@@ -43,7 +44,9 @@ interface Pending {
   /** When the proposal fails if it could not be sent to any leader. */
   readonly leaderlessUntil: number;
   sends: number;
-  /** When it is sent again if there is no result. Infinity while it is in the log and this node is the leader. */
+  /**
+   * When the proposal is sent again if there is no result. Infinity while it is in the log and this node is the leader.
+   */
   repeatAt: number;
   readonly resolve: (results: readonly CommandResult[]) => void;
   readonly reject: (error: Error) => void;
@@ -71,12 +74,12 @@ export class Proposer {
   /** Encoded proposals of this and other nodes that wait to be sent. `sequence` is null for those of other nodes. */
   #waiting: Waiting[] = [];
   #flushQueued = false;
-  /** Waiting proposals are sent after a pause, because an entry was refused or no leader is known. */
+  /** Whether waiting proposals are held back for a pause, because an entry was refused or no leader is known. */
   #pausing = false;
   /** Batches that are being forwarded to the current leader. Those sent to a previous leader are not waited for. */
   #forwards = new Set<object>();
   readonly #appended = new Map<number, Waiting[]>();
-  /** Runs only while proposals are pending. */
+  /** The timer for repeats and deadlines, which runs only while proposals are pending. */
   #timer: Timer | null = null;
   #stopped: Fault | null = null;
 
@@ -93,10 +96,10 @@ export class Proposer {
   }
 
   /**
-   * @returns one result per command, once this node has applied them
-   * @throws Rejection `tooLarge`; Fault `overloaded`; `noLeader` when it could not be sent to any leader; `timedOut`
-   *   when no result arrived in time, so that the outcome is unknown; `notLeader`, also with an unknown outcome, for
-   *   `thisTerm`
+   * Proposes commands, and returns one result for each once this node has applied them.
+   * @throws Rejection `tooLarge`; Fault `overloaded`; `noLeader` when the proposal could not be sent to any leader;
+   *   `timedOut` when no result arrived in time, so that the outcome is unknown; `notLeader`, also with an unknown
+   *   outcome, for `thisTerm`
    */
   propose(
     principal: Principal,
@@ -145,7 +148,7 @@ export class Proposer {
     if (this.#stopped !== null || !this.#port.isLeader()) return 'refused';
     if (this.#waiting.length > this.#limits.pendingProposals) return 'refused';
     for (const bytes of proposals) this.#waiting.push({ sequence: null, bytes });
-    // The other node has gathered them already.
+    // The other node has already batched these proposals, so they are flushed at once.
     if (!this.#pausing) this.#flush();
     return 'taken';
   }
@@ -159,7 +162,10 @@ export class Proposer {
     pending.resolve(outcome.results);
   }
 
-  /** The entry is in this leader's log, so its proposals are not sent again: copies would only fill the log. */
+  /**
+   * Notes that an entry is in this leader's log. Its proposals are not sent again, because copies would only fill the
+   * log.
+   */
   accepted(id: number): void {
     for (const item of this.#appended.get(id) ?? []) {
       const pending = this.#pendingOf(item);
@@ -168,7 +174,9 @@ export class Proposer {
     this.#appended.delete(id);
   }
 
-  /** The core refused an entry. This node's proposals are sent again; other nodes repeat theirs themselves. */
+  /**
+   * Handles an entry that the core refused. This node's proposals are sent again; other nodes repeat theirs themselves.
+   */
   refused(refusal: Refusal): void {
     const batch = this.#appended.get(refusal.id);
     if (batch === undefined) return;
@@ -177,7 +185,9 @@ export class Proposer {
     this.#pause();
   }
 
-  /** This node has a new role or term. */
+  /**
+   * Fails the proposals that were valid only in the previous term. It is called when this node has a new role or term.
+   */
   roleChanged(): void {
     for (const [sequence, pending] of this.#pending) {
       if (pending.validity === 'anyTerm') continue;
@@ -187,7 +197,9 @@ export class Proposer {
     }
   }
 
-  /** A new leader may lack entries that the previous one accepted, so everything without a result is sent again. */
+  /**
+   * Sends every proposal without a result again, because a new leader may lack entries that the previous one accepted.
+   */
   leaderChanged(): void {
     this.#forwards = new Set();
     this.#pausing = false;
@@ -198,7 +210,7 @@ export class Proposer {
     this.#queueFlush();
   }
 
-  /** A sync of the local log has finished: the proposals that waited for it can be sent. */
+  /** Sends the proposals that waited for a sync of the local log, which has now finished. */
   persisted(): void {
     if (this.#waiting.length > 0) this.#queueFlush();
   }
@@ -238,20 +250,12 @@ export class Proposer {
   #flush(): void {
     if (this.#stopped !== null || this.#waiting.length === 0) return;
     const leader = this.#port.leader();
-    const route = this.#port.isLeader() ? 'append' : leader === null ? 'wait' : 'forward';
-    switch (route) {
-      case 'append':
-        if (this.#port.persistInFlight() && !this.#entryIsFull()) return;
-        this.#append();
-        break;
-      case 'forward':
-        if (this.#forwards.size === 0 || this.#entryIsFull()) void this.#forward(leader as NodeId);
-        break;
-      case 'wait':
-        this.#pause();
-        break;
-      default:
-        unreachable(route);
+    if (this.#port.isLeader()) {
+      if (!this.#port.persistInFlight() || this.#entryIsFull()) this.#append();
+    } else if (leader === null) {
+      this.#pause();
+    } else if (this.#forwards.size === 0 || this.#entryIsFull()) {
+      void this.#forward(leader);
     }
   }
 
@@ -314,6 +318,7 @@ export class Proposer {
         batch.map((item) => item.bytes),
       );
     } catch {
+      // The outcome is unknown, and sending again is safe because a repeated proposal is applied only once.
       answer = 'refused';
     }
     underWay.delete(batch);

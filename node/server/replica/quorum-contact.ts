@@ -6,7 +6,7 @@ import { raftOptions } from './limits.ts';
 import type { Replica } from './replica.ts';
 
 const REVIEW_MS = 1_000;
-/** Enough for an election that has to be repeated twice. */
+/** The number of election timeouts that a member may be without contact. It allows an election to be repeated twice. */
 const ELECTION_TIMEOUTS = 5;
 
 /** A request with this fault has had no effect. Clients recognise it by its limit, and try another member. */
@@ -26,7 +26,10 @@ export class QuorumContact {
   readonly #consensus: Consensus;
   readonly #limitMs: number;
   readonly #silentTicks: number;
-  /** Reviews are counted instead of time, because a suspended process could not hear the leader. */
+  /**
+   * The reviews in a row without contact. They are counted instead of time, because a suspended process could not hear
+   * the leader.
+   */
   #missedReviews = 0;
   #timer: Repeating | null = null;
 
@@ -46,13 +49,16 @@ export class QuorumContact {
     this.#timer?.stop();
   }
 
-  /** Null while this member may serve clients. */
+  /** Returns the fault with which clients are refused, or null while this member may serve them. */
   loss(): QuorumLost | null {
     const isLost = this.#missedReviews * REVIEW_MS > this.#limitMs && !this.#hasContact();
     return isLost ? new QuorumLost(this.#limitMs) : null;
   }
 
-  /** A leader without a quorum steps down, and a voter forgets a silent leader. A learner does neither. */
+  /**
+   * Whether this member is in contact with a quorum. A leader without one steps down, and a voter forgets a silent
+   * leader. A learner does neither, so the time since the leader's last message is checked too.
+   */
   #hasContact(): boolean {
     const { role, leader, electionElapsed } = this.#consensus;
     return role === 'leader' || (leader !== null && electionElapsed < this.#silentTicks);

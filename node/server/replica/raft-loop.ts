@@ -35,12 +35,15 @@ export interface RaftListener {
   refused(refusal: Refusal): void;
   readable(id: RequestId, index: Index): void;
   snapshotWanted(to: NodeId, term: Term): void;
-  /** The log has been durably replaced by this snapshot. The core receives `applied` once the promise resolves. */
+  /**
+   * Called when the log has been durably replaced by this snapshot. The core receives `applied` once the promise
+   * resolves.
+   */
   restore(meta: SnapshotMeta): Promise<void>;
   roleChanged(change: RoleChange): void;
-  /** A write to this node's log has become durable. */
+  /** Called when a write to this node's log has become durable. */
   persisted(): void;
-  /** The disk failed or an invariant is violated: this node must stop. */
+  /** Called when the disk has failed or an invariant is violated. This node must then stop. */
   fatal(error: unknown): void;
 }
 
@@ -62,7 +65,7 @@ export class RaftLoop {
   readonly #raft: Raft;
   readonly #listener: RaftListener;
   readonly #clock: TickClock;
-  /** Null when reads do not depend on a lease. */
+  /** The watch for lost time, or null when reads do not depend on a lease. */
   readonly #watch: TickWatch | null;
   #ballot: Pick<HardState, 'term' | 'vote'>;
   #persisting: { readonly since: number; reportedAt: number | null }[] = [];
@@ -161,9 +164,10 @@ export class RaftLoop {
   }
 
   /**
-   * If the machine is so busy that a follower does not wake up as planned, the time beyond is not counted, because the
-   * leader may be as slow. So it plans a heartbeat interval ahead, or a little more just after it heard from the leader:
-   * then the next heartbeats postpone the timer before it goes off.
+   * Returns how many ticks may pass before the timer must go off. If the machine is so busy that a follower does not
+   * wake up as planned, the time beyond the plan is not counted, because the leader may be as slow. So a follower plans
+   * one heartbeat interval ahead. Just after it has heard from the leader it plans a little further, so that the next
+   * heartbeats postpone the timer before it goes off.
    */
   #quietTicks(): number {
     const { heartbeatMs, electionMs, tickMs } = this.#timing;

@@ -16,8 +16,8 @@ interface Round {
 }
 
 /**
- * Linearizable reads (dissertation §6.4). All reads that arrive while one confirmation is in progress share the next
- * one.
+ * Provides linearizable reads (dissertation §6.4). All reads that arrive while one confirmation is in progress share
+ * the next one.
  */
 export class Reader {
   readonly #port: ReadPort;
@@ -67,7 +67,10 @@ export class Reader {
     this.#begin();
   }
 
-  /** There is no leader, or it cannot confirm an index yet. The read is repeated after a pause until its deadline. */
+  /**
+   * Handles a read that the core refused, because there is no leader or it cannot confirm an index yet. The read is
+   * repeated after a pause until its deadline.
+   */
   refused(id: number): void {
     if (this.#current?.id !== id) return;
     const { round } = this.#current;

@@ -63,7 +63,7 @@ export interface ReplicaListener {
   changed(events: readonly ChangeEvent[], index: Index): void;
   configuration(configuration: Configuration): void;
   roleChanged(change: RoleChange): void;
-  /** A snapshot replaced the whole state: everything derived from the state must be rebuilt. */
+  /** Called when a snapshot has replaced the whole state. Everything derived from the state must be rebuilt. */
   restored(): void;
   fatal(error: unknown): void;
 }
@@ -205,7 +205,10 @@ export class Replica {
     return this.#loop.core;
   }
 
-  /** A node applies only entries that are committed and on its own disk. */
+  /**
+   * The position that this node shows to other members. The applied index counts as a promise, because a node applies
+   * only entries that are committed and on its own disk.
+   */
   get position(): LogPosition {
     const { ballot, core } = this.#loop;
     const { session } = this.#dependencies;
@@ -225,7 +228,7 @@ export class Replica {
   }
 
   /**
-   * See `Proposer.propose`. A command that older members may not know never reaches the log.
+   * Proposes commands as `Proposer.propose` does. A command that older members may not know never reaches the log.
    * @throws Rejection `needsUpgrade`
    */
   propose(principal: Principal, commands: readonly Command[], validity?: Validity): Promise<readonly CommandResult[]> {
@@ -243,7 +246,7 @@ export class Replica {
     this.#gate = gate;
   }
 
-  /** See `Reader.barrier`. */
+  /** Resolves once this node's state includes everything that any node acknowledged before the call. */
   barrier(): Promise<void> {
     return this.#reader.barrier();
   }
@@ -257,7 +260,10 @@ export class Replica {
     await this.#requestAtLeader({ kind: 'changeMembership', node, role });
   }
 
-  /** Makes any membership change that the core supports. Only for the leader. @throws as `changeMembership` */
+  /**
+   * Makes any membership change that the core supports. Only the leader may call this.
+   * @throws as `changeMembership`
+   */
   async change(change: MembershipChange): Promise<void> {
     await this.#changeHere(change);
   }
@@ -410,21 +416,22 @@ function changeTimedOut(): Fault {
   return new Fault('timedOut', 'the membership change was not committed in time; it may still be made');
 }
 
-/** Null when the node has that role already. */
+function roleIn({ voters, learners }: Configuration, node: NodeId): 'voter' | 'learner' | 'none' {
+  if (voters.includes(node)) return 'voter';
+  return learners.includes(node) ? 'learner' : 'none';
+}
+
+/** Returns the change that gives the node this role, or null if it has the role already. */
 function membershipChange(
   configuration: Configuration,
   node: NodeId,
   role: 'voter' | 'learner' | 'none',
 ): MembershipChange | null {
-  const now = configuration.voters.includes(node)
-    ? 'voter'
-    : configuration.learners.includes(node)
-      ? 'learner'
-      : 'none';
-  if (now === role) return null;
+  const current = roleIn(configuration, node);
+  if (current === role) return null;
   if (role === 'none') return { kind: 'remove', node };
   if (role === 'voter') return { kind: 'promote', node };
-  return { kind: now === 'voter' ? 'demote' : 'addLearner', node };
+  return { kind: current === 'voter' ? 'demote' : 'addLearner', node };
 }
 
 function refusalError(refusal: Refusal): Error {

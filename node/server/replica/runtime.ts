@@ -1,10 +1,13 @@
 /** The clocks, timers and random numbers of a replica. The simulator provides its own. */
 export interface Runtime {
-  /** Milliseconds of a monotonic clock; only differences are meaningful. */
+  /** Returns the milliseconds of a monotonic clock. Only differences are meaningful. */
   now(): number;
-  /** Milliseconds since 1970, which the leader writes to the log. It may jump forwards or backwards. */
+  /**
+   * Returns the milliseconds since the epoch, which the leader writes to the log. This clock may jump in either
+   * direction.
+   */
   date(): number;
-  /** Uniform in [0, 1). */
+  /** Returns a uniform random number in [0, 1). */
   random(): number;
   /** Calls `action` once, after at least `ms`. */
   after(ms: number, action: () => void): Timer;

@@ -89,7 +89,7 @@ export class SnapshotTransfer {
       this.#catchesUpUntil.delete(to);
       logger.warn({ peer: to, err: error }, 'a follower could not fetch the snapshot');
       result = 'failed';
-      // Once it is back, it gets the snapshot at once.
+      // An unreachable follower does not add to the backoff, so that it gets the snapshot as soon as it is back.
       if (error instanceof Fault && error.code === 'peerUnreachable') this.#failures.delete(to);
     }
     this.#offers -= 1;
@@ -107,7 +107,7 @@ export class SnapshotTransfer {
   }
 
   /**
-   * On the leader: the stream that the follower reads. The first chunk holds the snapshot's index, term and
+   * On the leader: yields the stream that the follower reads. The first chunk holds the snapshot's index, term and
    * configuration.
    */
   async *bytes(): AsyncIterable<Uint8Array> {
@@ -121,7 +121,10 @@ export class SnapshotTransfer {
     }
   }
 
-  /** On the follower: fetches a snapshot from the leader. @throws Fault when it did not arrive completely */
+  /**
+   * On the follower: fetches a snapshot from the leader.
+   * @throws Fault when the snapshot did not arrive completely
+   */
   async fetch(from: NodeId, term: Term): Promise<void> {
     if (this.#fetching) throw new Fault('overloaded', 'this node is already fetching a snapshot');
     if (this.#dependencies.loop.restoring !== null) throw new Fault('overloaded', 'a snapshot is being installed');
@@ -133,7 +136,10 @@ export class SnapshotTransfer {
     }
   }
 
-  /** A large state takes as long as it needs, so only the wait for each chunk is limited. */
+  /**
+   * Yields the chunks of the leader's snapshot. A large state may take any time, so only the wait for each chunk is
+   * limited.
+   */
   async *#read(from: NodeId): AsyncGenerator<Uint8Array, void> {
     const { network, runtime } = this.#dependencies;
     const abort = new AbortController();
@@ -159,7 +165,7 @@ export class SnapshotTransfer {
       const snapshot = await this.#receive(from, meta, { [Symbol.asyncIterator]: () => chunks });
       await this.#offerToCore(from, term, meta, snapshot);
     } finally {
-      // Closes the stream; otherwise the leader would keep a view of its database open for it.
+      // The stream must be closed, or the leader would keep a view of its database open for it.
       await chunks.return();
     }
   }

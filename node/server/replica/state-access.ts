@@ -8,7 +8,10 @@ export type StateView<Value> = (state: ClusterState, moment: StateMoment) => Val
 
 /** Reads and changes the replicated state, for requests that need nothing else of the node. */
 export interface StateAccess {
-  /** @throws what `view` throws */
+  /**
+   * Returns what `view` reads from the state, at the given consistency.
+   * @throws what `view` throws
+   */
   read<Value>(consistency: Consistency, view: StateView<Value>): Promise<Value>;
   /**
    * Proposes a command, and reads the state once it is applied here.

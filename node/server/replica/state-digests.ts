@@ -2,7 +2,10 @@ import type { Logger } from 'pino';
 import type { Index } from '../../../raft/index.ts';
 import type { StateDigest, StateStore } from '../storage/ports.ts';
 
-/** `computing`: it will be known soon. `none`: this node did not compute it, or another one since. */
+/**
+ * The digest at a log index. `computing`: it will be known soon. `none`: this node did not compute it, or has begun
+ * another one since.
+ */
 export type DigestAt = StateDigest | 'computing' | 'none';
 
 interface Newest {
@@ -12,8 +15,8 @@ interface Newest {
 }
 
 /**
- * The digest of the state at the last log index at which the leader asked for one. A replica that catches up comes to
- * several such entries in a short time; only the last one counts.
+ * Keeps the digest of the state at the last log index at which the leader asked for one. A replica that catches up
+ * applies several such entries in a short time, and only the last one counts.
  */
 export class StateDigests {
   readonly #logger: Logger;
@@ -24,7 +27,9 @@ export class StateDigests {
     this.#logger = logger;
   }
 
-  /** To be called when the store was asked to write all changes up to `index`, and no later ones. */
+  /**
+   * Starts computing a digest. The store must have been asked to write all changes up to `index`, and no later ones.
+   */
   begin(store: Pick<StateStore, 'digest'>, index: Index, from: string): void {
     this.stop();
     const newest: Newest = { index, ending: new AbortController(), digest: 'computing' };
@@ -32,12 +37,12 @@ export class StateDigests {
     void this.#compute(newest, store, from);
   }
 
-  /** The index of the newest digest; null: none was asked for since the start. */
+  /** The index of the newest digest, or null if none was asked for since the start. */
   get index(): Index | null {
     return this.#newest?.index ?? null;
   }
 
-  /** From where the next comparison continues. */
+  /** The key from which the next comparison continues. */
   get next(): string {
     return this.#next;
   }

@@ -1,10 +1,13 @@
 import { LEASE_MARGIN } from '../../../raft/index.ts';
 import type { Runtime, Timer } from './runtime.ts';
 
-/** The timer is postponed when the next due tick is this many times as far away as it. */
+/** The timer is postponed when the next due tick is this many times as far away as the tick that it is set for. */
 const POSTPONING_FACTOR = 1.5;
 
-/** Clocks of different nodes run at different speeds, and a voter's promise may begin just before one of its ticks. */
+/**
+ * A safety margin for leases. Clocks of different nodes run at different speeds, and a voter's promise may begin just
+ * before one of its ticks.
+ */
 const DRIFT_MARGIN = 0.07;
 
 export interface TickClockOptions {
@@ -14,11 +17,11 @@ export interface TickClockOptions {
 }
 
 export interface TickClockListener {
-  /** For how many of the next ticks nothing has to be done, provided that nothing else happens. */
+  /** Returns for how many of the next ticks nothing has to be done, provided that nothing else happens. */
   quietTicks(): number;
-  /** One tick has passed. `at` is the time at which it ended. */
+  /** Called for each tick that has passed. `at` is the time at which it ended. */
   ticked(at: number): void;
-  /** The timer went off. `lateMs`: the time since the last tick that was counted. */
+  /** Called when the timer has gone off. `lateMs` is the time since the last tick that was counted. */
   woke(now: number, lateMs: number): void;
 }
 
@@ -32,7 +35,7 @@ export class TickClock {
   readonly #listener: TickClockListener;
   /** All ticks up to this time are counted. */
   #countedAt = 0;
-  /** The timer is set for the tick that is so many ticks after `#countedAt`. */
+  /** The number of ticks after `#countedAt` for which the timer is set. */
   #planned = 1;
   #timer: Timer | null = null;
   #state: 'stopped' | 'waiting' | 'woken' = 'stopped';
@@ -57,7 +60,10 @@ export class TickClock {
     this.#timer?.stop();
   }
 
-  /** Counts the ticks that have passed. The one that the timer is set for waits for the timer, however late that is. */
+  /**
+   * Counts the ticks that have passed, except the one that the timer is set for. That tick waits for the timer, however
+   * late it is.
+   */
   catchUp(): void {
     if (this.#planned === 1 || this.#state === 'stopped') return;
     const now = this.#runtime.now();
@@ -90,7 +96,10 @@ export class TickClock {
     this.#timer = this.#runtime.after(Math.max(dueAt - this.#runtime.now(), 0), () => this.#wake());
   }
 
-  /** After a stall, the messages that arrived during it are handled first, and the whole stall counts as one tick. */
+  /**
+   * Counts the tick that the timer was set for. After a stall, the messages that arrived during it are handled first,
+   * and the whole stall counts as one tick.
+   */
   #wake(): void {
     this.#state = 'woken';
     this.#runtime.soon(() => {
