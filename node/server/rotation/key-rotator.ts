@@ -24,22 +24,25 @@ import { SecretSealer } from '../secrets/sealer.ts';
 /** How often the leader looks for retired keys to forget, and for members that still have them. */
 const TIDY_MS = 60_000;
 
-/** What is decrypted before the event loop may run, and proposed together. */
+/** The most texts and characters that are decrypted without yielding to the event loop, and proposed together. */
 const RESEAL_BATCH = { texts: 128, length: 256 * 1024 } as const;
 
 /** Sends a request to the `MemberKeys` of a member, which may be this one. */
 type AskMember = (member: NodeId, request: KeyRequest) => Promise<void>;
 
 /**
- * The part of the leader in a rotation, and after a restore with secrets. Each step follows from the state and can be
- * repeated, so the next leader continues.
+ * Does the leader's work in a rotation, and after a restore with secrets. Each step follows from the state and can be
+ * repeated, so the next leader can continue.
  */
 export class KeyRotator {
   readonly #member: Member;
   readonly #keys: IssuingKeys;
   readonly #ask: AskMember;
   #isBusy = false;
-  /** Other leaders may have offered other keys. The one that reaches all members first is used. */
+  /**
+   * The new key that this leader distributes. Other leaders may have offered other keys, and the one that reaches all
+   * members first is used.
+   */
   #offer: { readonly rotation: number; readonly key: Uint8Array } | null = null;
   #tidyAt = 0;
   /** The members known to have only the keys that this record names. */
@@ -114,7 +117,11 @@ export class KeyRotator {
     await this.#askAll(others, { rotation: record.rotations, phase: 'done' }, members);
   }
 
-  /** @param answered receives those that have answered @throws Fault `peerUnreachable` that names the others */
+  /**
+   * Sends the request to all these members.
+   * @param answered receives the members that have answered
+   * @throws Fault `peerUnreachable` that names the other members
+   */
   async #askAll(members: readonly NodeId[], request: Omit<KeyRequest, 'kind'>, answered = new Set<NodeId>()) {
     const failures = await Promise.all(
       members.map(async (member) => {
@@ -136,12 +143,15 @@ export class KeyRotator {
   }
 }
 
-/** Every node that must have the new key, including one that is just joining. */
+/** Returns every node that must have the new key, including one that is just joining. */
 export function keyHolders({ state, consensus }: Pick<Replica, 'state' | 'consensus'>): NodeId[] {
   return [...new Set([...membersOf(consensus.configuration), ...state.nodes.keys()])];
 }
 
-/** Encrypts with the current key everything in the state that another key of the ring can read. @throws as `propose` */
+/**
+ * Encrypts with the current key everything in the state that another key of the ring can read.
+ * @throws as `propose`
+ */
 async function resealAll(replica: Pick<Replica, 'state' | 'propose'>, keys: ClusterKeys): Promise<void> {
   const sealer = new SecretSealer(keys);
   const signingKeys = new SigningKeys(keys);
@@ -155,7 +165,7 @@ async function resealAll(replica: Pick<Replica, 'state' | 'propose'>, keys: Clus
     count = 0;
     length = 0;
   };
-  // A copy, because the state changes meanwhile.
+  // The texts are copied into an array, because the state changes during the loop.
   const texts = [...sealedTexts(replica.state)];
   for (const { table, key, name, sealed: old } of texts) {
     if (count >= RESEAL_BATCH.texts || length + old.length > RESEAL_BATCH.length) await flush();

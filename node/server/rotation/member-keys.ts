@@ -16,7 +16,7 @@ export interface MemberKeysDependencies {
   readonly dropStrangers: () => void;
 }
 
-/** The part of every member in a rotation. It answers once the keys are on its disk and in use. */
+/** Does the work of every member in a rotation. A request is answered once the keys are on disk and in use. */
 export class MemberKeys {
   readonly #member: Member;
   readonly #dependencies: MemberKeysDependencies;
@@ -48,8 +48,8 @@ export class MemberKeys {
 }
 
 /**
- * The keys that a member must have in a phase of a rotation.
- * @param record from the newest state: an older one does not know the keys that came later
+ * Returns the keys that a member must have in a phase of a rotation.
+ * @param record must be from the newest state, because an older one does not know the keys that came later
  * @throws Fault `corrupt` when the member has lost the new key
  */
 function desiredKeys(keys: Keys, { phase, keyId, retired }: KeysRecord): Keys {

@@ -15,7 +15,7 @@ import type { IssuingKeys } from '../secrets/cluster-keys.ts';
 import { keyHolders, KeyRotator } from './key-rotator.ts';
 import { MemberKeys, type MemberKeysDependencies } from './member-keys.ts';
 
-/** A member catches up and writes to its disk first. */
+/** The timeout of a request to update keys. The member catches up and writes to its disk before it answers. */
 const UPDATE_MS = 10_000;
 
 const POLL_MS = 50;
@@ -27,7 +27,9 @@ interface RotationDependencies extends MemberKeysDependencies {
   readonly keys: IssuingKeys;
 }
 
-/** Connects the three parts that a node has in a rotation: as the node that is asked, the leader, and a member. */
+/**
+ * Connects the three roles that a node has in a rotation: receiving the user's request, leading, and being a member.
+ */
 export function createRotation(member: Member, parts: RotationDependencies) {
   const { self, network } = member;
   const memberKeys = new MemberKeys(member, parts);
