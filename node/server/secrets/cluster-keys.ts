@@ -17,7 +17,7 @@ export interface OtherKey {
 
 /** The keys of a member. They change during a rotation, so read them at each use. */
 export interface ClusterKeys {
-  /** Encrypts, signs and connects. */
+  /** The current key, with which the member encrypts, signs and connects. */
   readonly clusterKey: Uint8Array;
   readonly otherKeys?: readonly OtherKey[];
 }
@@ -30,7 +30,7 @@ export interface IssuingKeys extends ClusterKeys {
 
 const cachedKeyId = perKey(keyIdOf);
 
-/** Names a key without revealing it. */
+/** Returns an id that names a key without revealing it. */
 export function keyIdOf(key: Uint8Array): string {
   return createHash('sha256').update('quorate key id 1').update(key).digest('hex').slice(0, ID_DIGITS);
 }
@@ -39,15 +39,15 @@ export function deriveKey(clusterKey: Uint8Array, salt: string, purpose: string)
   return Buffer.from(hkdfSync('sha256', clusterKey, salt, purpose, KEY_BYTES));
 }
 
-/** Remembers what is derived from each key. */
+/** Returns `derive` with its result cached for each key. */
 export function perKey<T>(derive: (key: Uint8Array) => T): (key: Uint8Array) => T {
   const known = new WeakMap<Uint8Array, T>();
   return (key) => known.getOrInsertComputed(key, derive);
 }
 
 /**
- * The key for what belongs to an attempt or a machine that began at this time. The log decides it, so that it is the
- * same at every member, and stays the same through a rotation.
+ * Returns the key for what belongs to an attempt or a machine that began at this time. The log decides which key that
+ * is, so it is the same at every member and stays the same through a rotation.
  */
 export function keyAt(keys: Omit<IssuingKeys, 'clusterId'>, began: Timestamp = Infinity): Uint8Array {
   const record = keys.state?.cluster?.keys;
@@ -56,7 +56,10 @@ export function keyAt(keys: Omit<IssuingKeys, 'clusterId'>, began: Timestamp = I
   return keys.otherKeys?.find(({ key }) => cachedKeyId(key) === id)?.key ?? keys.clusterKey;
 }
 
-/** The keys that verify what belongs to an attempt or a machine: a retired one only if that began before its end. */
+/**
+ * Returns the keys that verify what belongs to an attempt or a machine. A retired key is included only if the attempt
+ * or machine began before the key was retired.
+ */
 export function keysSince(keys: Omit<IssuingKeys, 'clusterId'>, began: Timestamp = Infinity): Uint8Array[] {
   const { clusterKey, otherKeys = [], state } = keys;
   const isValid = (key: Uint8Array): boolean =>

@@ -9,9 +9,10 @@ const CLUSTER_KEY = 'cluster.key';
 const OTHER_KEYS = 'other-keys.json';
 
 type Folder = Pick<DataFolder, 'readSecret' | 'writeSecret' | 'removeSecret'>;
+/** The current key of a member together with its other keys. */
 export type Keys = Required<ClusterKeys>;
 
-/** As in the file, and in the answer to a node that joins. */
+/** The format of the other keys in their file, and in the answer to a node that joins. */
 export const otherKeysSchema = z.array(
   z
     .object({
@@ -22,7 +23,7 @@ export const otherKeysSchema = z.array(
 );
 
 export function formatOtherKeys(keys: readonly OtherKey[]): z.input<typeof otherKeysSchema> {
-  return keys.map(({ use, key }) => ({ use, key: textOf(key) }));
+  return keys.map(({ use, key }) => ({ use, key: encodeKey(key) }));
 }
 
 /** The keys of this member, and their two files in the data folder; see docs/internals/formats.md#keys. */
@@ -58,7 +59,7 @@ export class KeyRing implements Keys {
     // Both current keys are among the others while `cluster.key` changes, so a crash loses neither.
     if (Buffer.compare(clusterKey, this.clusterKey) !== 0)
       await writeOthers(this.#folder, [...otherKeys, { use: 'accepted', key: clusterKey }]);
-    await this.#folder.writeSecret(CLUSTER_KEY, textOf(clusterKey));
+    await this.#folder.writeSecret(CLUSTER_KEY, encodeKey(clusterKey));
     await writeOthers(this.#folder, otherKeys);
     this.#keys = keys;
   }
@@ -91,7 +92,7 @@ async function readOthers(folder: Pick<Folder, 'readSecret'>): Promise<OtherKey[
   try {
     return otherKeysSchema.parse(JSON.parse(text ?? '[]'));
   } catch {
-    // The cause could quote a key.
+    // The cause is left out, because it could quote a key.
     throw new Fault('corrupt', `${OTHER_KEYS} in the data folder cannot be read`);
   }
 }
@@ -101,6 +102,6 @@ async function writeOthers(folder: Folder, keys: readonly OtherKey[]): Promise<v
   await folder.writeSecret(OTHER_KEYS, JSON.stringify(formatOtherKeys(keys)));
 }
 
-function textOf(key: Uint8Array): string {
+function encodeKey(key: Uint8Array): string {
   return Buffer.from(key).toString('base64url');
 }

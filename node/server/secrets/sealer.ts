@@ -27,17 +27,23 @@ export class SecretSealer {
     return this.#cipher.encrypt(secretKey(secret), value);
   }
 
-  /** @returns as `TextCipher.renew` */
+  /** Returns the secret sealed with the current key, or null as `TextCipher.renew` does. */
   renew(secret: NamedSecret, sealed: string): string | null {
     return this.#cipher.renew(secretKey(secret), sealed);
   }
 
-  /** What a backup needs to decrypt everything in the state; `addRestoredKeys` accepts it. */
+  /**
+   * Returns the keys that a backup needs to decrypt everything in the state, in the form that `addRestoredKeys`
+   * accepts.
+   */
   exportKeys(): string[] {
     return textKeysOf(this.#keys).map((keys) => Buffer.from(keys).toString('base64url'));
   }
 
-  /** @throws Fault `corrupt` when it was not sealed for this name, with this key */
+  /**
+   * Returns the value of a sealed secret.
+   * @throws Fault `corrupt` when it was not sealed for this name with one of this member's keys
+   */
   open(secret: NamedSecret, sealed: string): string {
     const value = this.#cipher.decrypt(secretKey(secret), sealed);
     if (value !== null) return value;
@@ -46,12 +52,15 @@ export class SecretSealer {
   }
 }
 
-/** For a job, which never gets a secret of pools, even if it has named that before it was set. */
+/**
+ * Returns the value of a secret for a job. A job never gets a secret of pools, even if it named the secret before that
+ * was set.
+ */
 export function revealSecret(dependencies: RevealDependencies, secret: NamedSecret): RevealedSecret {
   return reveal(dependencies, secret, 'jobs');
 }
 
-/** For the driver of a pool. */
+/** Returns the value of a secret for the driver of a pool. */
 export function revealPoolSecret(dependencies: RevealDependencies, name: string): RevealedSecret {
   return reveal(dependencies, { project: POOL_SECRETS_PROJECT, name }, 'pools');
 }

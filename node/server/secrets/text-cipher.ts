@@ -1,20 +1,27 @@
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import { type ClusterKeys, deriveKey, perKey } from './cluster-keys.ts';
 
-/** version u8 · nonce · AES-256-GCM of the text in UTF-8 · tag, in base64url. */
+/**
+ * The version of the format, which is the base64url of: version u8 · nonce · AES-256-GCM of the text in UTF-8 · tag.
+ */
 const VERSION = 1;
 const KEY_BYTES = 32;
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
-/** Each use has a key of its own. Backups contain them in this order. */
+/** The purposes of encryption, each of which has a key of its own. Backups contain the keys in this order. */
 const PURPOSES = ['quorate secret 1', 'quorate identity key 1'] as const;
 export const TEXT_KEYS_BYTES = PURPOSES.length * KEY_BYTES;
 
-/** The cluster's id is left out: after a recovery it is another one, and the texts can still be read. */
+/**
+ * Derives the keys of all purposes. The cluster's id is not used as salt, so that the texts can still be read after a
+ * recovery has changed it.
+ */
 const derive = perKey((key) => Buffer.concat(PURPOSES.map((purpose) => deriveKey(key, '', purpose))));
 
-/** For each cluster key, the current one first, the keys that decrypt texts. They give no access to the network. */
+/**
+ * Returns the keys that decrypt texts for each cluster key, the current one first. They give no access to the network.
+ */
 export function textKeysOf({ clusterKey, otherKeys = [] }: ClusterKeys): Uint8Array[] {
   return [derive(clusterKey), ...otherKeys.map(({ use, key }) => (use === 'restored' ? key : derive(key)))];
 }
@@ -29,7 +36,10 @@ export class TextCipher {
     this.#offset = PURPOSES.indexOf(purpose) * KEY_BYTES;
   }
 
-  /** @param label what the text is, so that nobody can pass it off as another one */
+  /**
+   * Encrypts a text with the current key.
+   * @param label what the text is, so that nobody can pass it off as another one
+   */
   encrypt(label: string, text: string): string {
     const nonce = randomBytes(NONCE_BYTES);
     const cipher = createCipheriv('aes-256-gcm', this.#ownPart(derive(this.#keys.clusterKey)), nonce, {
@@ -40,7 +50,7 @@ export class TextCipher {
     return Buffer.concat(parts).toString('base64url');
   }
 
-  /** @returns null when it was not encrypted under this label, with one of the keys */
+  /** Returns the text, or null if it was not encrypted under this label with one of the keys. */
   decrypt(label: string, encrypted: string): string | null {
     for (const keys of textKeysOf(this.#keys)) {
       const text = decryptWith(this.#ownPart(keys), label, encrypted);
@@ -49,7 +59,7 @@ export class TextCipher {
     return null;
   }
 
-  /** The same text under the current key; null when it is under that key already, or cannot be read. */
+  /** Returns the text encrypted with the current key, or null if it has that key already or cannot be read. */
   renew(label: string, encrypted: string): string | null {
     if (decryptWith(this.#ownPart(derive(this.#keys.clusterKey)), label, encrypted) !== null) return null;
     const text = this.decrypt(label, encrypted);
@@ -73,6 +83,7 @@ function decryptWith(key: Uint8Array, label: string, encrypted: string): string 
   try {
     return Buffer.concat([decipher.update(bytes.subarray(nonceEnd, tagStart)), decipher.final()]).toString('utf8');
   } catch {
+    // The tag does not match: the key or the label is another one, or the text was altered.
     return null;
   }
 }
