@@ -49,7 +49,7 @@ export interface Core {
   readonly storageUse: Pick<StorageService, 'view' | 'warnings'>;
   readonly bucket: Methods<BucketService>;
   readonly cluster: Methods<ClusterService>;
-  /** For layers whose clients run jobs without being members. */
+  /** The hosted runners, for layers whose clients run jobs without being members. */
   readonly hosted: Hosting;
 
   readonly tokens: Pick<TokenService, 'authenticate' | 'create' | 'rotate' | 'createJoinToken'>;
@@ -67,6 +67,6 @@ export interface Core {
 
   readonly quorum: Pick<QuorumContact, 'loss'>;
   readonly readiness: () => Readiness;
-  /** The last log index that this node has applied, for the header `Quorate-Index`. */
+  /** Returns the last log index that this node has applied, for the header `Quorate-Index`. */
   readonly appliedIndex: () => number;
 }

@@ -41,7 +41,7 @@ export interface AuditQuery {
 }
 
 export interface AuditItem {
-  /** Null: up to `id`, nothing else matches. */
+  /** The entry, or null to say that nothing else matches up to `id`. */
   readonly entry: AuditEntryView | null;
   readonly id: string;
 }
@@ -53,14 +53,14 @@ export interface AuditLogTimes {
 }
 
 const TIMES: AuditLogTimes = { gatherMs: 100, aliveMs: 15_000 };
-/** Entries that are read together. */
+/** The number of entries in the first read of the database. It doubles with each read, up to `LAST_STEP`. */
 const FIRST_STEP = 32;
 const LAST_STEP = 512;
 
 type Order = 'newestFirst' | 'oldestFirst';
 
 /** A range of entry numbers that excludes `after`. */
-interface Numbers {
+interface NumberRange {
   readonly after: number;
   readonly through: number;
 }
@@ -119,7 +119,7 @@ export class AuditLog {
 
   /**
    * Yields new entries as this node applies them, in batches, until the signal aborts.
-   * @param after null: it starts with the next one
+   * @param after the position to continue from, or null to start with the next entry
    * @throws Rejection `gone` if the cluster has not reached that position
    */
   async *follow(
@@ -186,7 +186,8 @@ export class AuditLog {
   }
 
   /**
-   * Newest first. The reserve has gaps, which a client that verifies the chains would report. So only searches find it.
+   * Yields the entries before `number`, newest first. Only searches include the reserve, because it has gaps, which a
+   * client that verifies the chains would report.
    */
   async *#before(chain: AuditChain, number: number, filter: AuditFilter): AsyncGenerator<AuditEntry, void> {
     const after = this.#ends[chain].number - AUDIT_LIMITS[chain];
@@ -210,7 +211,7 @@ export class AuditLog {
     });
   }
 
-  async *#read(chain: AuditChain, { after, through }: Numbers, order: Order): AsyncGenerator<AuditEntry, void> {
+  async *#read(chain: AuditChain, { after, through }: NumberRange, order: Order): AsyncGenerator<AuditEntry, void> {
     const first = Math.max(after, 0) + 1;
     const count = through - first + 1;
     const numberAt = (at: number): number => (order === 'oldestFirst' ? first + at : through - at);
@@ -235,7 +236,7 @@ function isSearch({ principal, action, kind, object, project, outcome }: AuditFi
   return [principal, action, kind, object, project, outcome].some((given) => given !== undefined);
 }
 
-/** The entries of all chains in the order in which they were written, or in reverse. */
+/** Yields the entries of all chains in the order in which they were written, or in reverse. */
 async function* merge(
   order: Order,
   read: (chain: AuditChain) => AsyncGenerator<AuditEntry, void>,
@@ -256,8 +257,8 @@ async function* merge(
 }
 
 /**
- * A record may have been altered in the database so that it cannot be shown, or names another place. Then its hash is
- * empty, so that `verify` reports it.
+ * Returns the entry of a stored record. A record may have been altered in the database so that it cannot be shown, or
+ * so that it names another chain or number. Such an entry gets an empty hash, so that `verify` reports it.
  */
 function toEntry(record: unknown, place: Pick<AuditEntry, 'chain' | 'number'>): AuditEntry {
   if (isEntry(record) && record.chain === place.chain && record.number === place.number) return record;

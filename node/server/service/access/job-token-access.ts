@@ -13,8 +13,8 @@ export type Named =
   | { readonly kind: 'group' | 'jobsOfGroup'; readonly id: GroupId };
 
 /**
- * What a job may see of the cluster with the token in its environment: itself, its children, and its groups. With access
- * to its project it also sees everything that these have started.
+ * Decides what a job may see with the token in its environment: itself, its children, and its groups. With access to
+ * its project it also sees everything that these have started.
  */
 export class JobTokenAccess {
   readonly #replica: Pick<Replica, 'state'>;
@@ -25,7 +25,10 @@ export class JobTokenAccess {
     this.#jobs = dependencies.jobs;
   }
 
-  /** Only the tokens of jobs are limited. @throws Rejection `forbidden` */
+  /**
+   * Checks that a job's token may be used for the object. Other tokens always pass.
+   * @throws Rejection `forbidden`
+   */
   async check({ principal, access }: Identity, named: Named | null): Promise<void> {
     const { job } = principal;
     if (job === undefined) return;
@@ -34,7 +37,10 @@ export class JobTokenAccess {
     throw new Rejection('forbidden', 'the token of a job is valid only for its own children and groups');
   }
 
-  /** The identity for a request: access to its project does not keep a job from what it owns in other projects. */
+  /**
+   * Returns the identity for a request. For an object that the job owns, it has the job's own scopes, so that access to
+   * its project does not keep a job from what it owns in other projects.
+   */
   async identityFor(identity: Identity, named: Named | null): Promise<Identity> {
     const { principal, ownScopes } = identity;
     if (principal.job === undefined || ownScopes === undefined || named === null) return identity;
@@ -52,7 +58,7 @@ export class JobTokenAccess {
     return above === own;
   }
 
-  /** Null: no job has created it. */
+  /** Returns the job that created the group, or null if no job did. */
   #creatorOf(group: GroupId | null): JobId | null {
     const createdBy = group === null ? '' : (this.#replica.state.groups.get(group)?.createdBy ?? '');
     return jobOfPrincipal(createdBy);

@@ -6,7 +6,7 @@ import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from '../jobs/job-store.ts';
 
-/** Something that belongs to a project. */
+/** A job or a group, each of which belongs to a project. */
 export type InProject = { readonly kind: 'job'; readonly id: JobId } | { readonly kind: 'group'; readonly id: GroupId };
 
 /** Checks the access of tokens that are limited to projects. */
@@ -23,8 +23,9 @@ export class ProjectAccess {
   }
 
   /**
-   * @throws Rejection `forbidden` without the scope in the project. An object in a project that the caller cannot read
-   *   is reported as not found
+   * Checks that the caller has the scope in the object's project.
+   * @throws Rejection `forbidden` if it has not. An object in a project that the caller cannot read is reported as not
+   *   found
    */
   async check(identity: Identity, scope: Scope, target: InProject): Promise<void> {
     const project = await this.#findProject(target);
@@ -35,9 +36,10 @@ export class ProjectAccess {
 
   /** @throws the usual Rejection if the object does not exist */
   async #findProject(target: InProject): Promise<string> {
+    // A failed lookup is repeated after the barrier, and the error of that second lookup is thrown.
     const known = await this.#projectOf(target).catch(() => null);
     if (known !== null) return known;
-    // This node may not have applied yet that it was created through another one.
+    // The object may have been created through another node, and this one may not have applied that yet.
     await this.#replica.barrier();
     return await this.#projectOf(target);
   }
@@ -55,7 +57,7 @@ export class ProjectAccess {
   }
 }
 
-/** The same error as for an object that does not exist. */
+/** Returns the same error as for an object that does not exist. */
 function unknown(target: InProject): Rejection {
   switch (target.kind) {
     case 'job':
@@ -67,12 +69,18 @@ function unknown(target: InProject): Rejection {
   }
 }
 
-/** The filter that limits a list to the projects of a token; empty for a token with the scope in the whole cluster. */
+/**
+ * Returns the filter that limits a list to the projects of a token. It is empty for a token with the scope in the whole
+ * cluster.
+ */
 export function projectFilter(identity: Identity, scope: Scope): { readonly sees?: Sees } {
   return allows(identity.scopes, scope) ? {} : { sees: (project) => allowsIn(identity, scope, project) };
 }
 
-/** The same filter as the projects of the token's grants, for a list that has an index of projects. */
+/**
+ * Returns the filter of `projectFilter` as the projects of the token's grants, for a list that has an index of
+ * projects.
+ */
 export function grantedProjects(
   { scopes, grants = [] }: Identity,
   scope: Scope,

@@ -6,7 +6,7 @@ import { projectAbove, type ProjectSettings } from '../../../../src/projects/pro
 import type { ClusterState } from '../../../../src/state/index.ts';
 import { RateLimiter } from '../../../platform/rate-limiter.ts';
 
-/** Each project has one use per second, and a request counts as the fraction of it that the project's rate gives. */
+/** Each project gets one unit per second, and a request costs 1 / rate of it. */
 const ONE_PER_SECOND = { everyMs: 1000, burst: 1, keys: LIMITS.projects } as const;
 
 interface ProjectsAndJobs {
@@ -16,7 +16,7 @@ interface ProjectsAndJobs {
 
 /**
  * Limits how many requests each project makes at this node per second. Requests with a token for the whole cluster do
- * not count. After a pause, those of one second may come at once.
+ * not count. After a pause, the requests of one second may come at once.
  */
 export class RequestRates {
   readonly #state: () => ProjectsAndJobs;

@@ -7,21 +7,22 @@ import { isSignedBy } from '../../../platform/libp2p/identity.ts';
 import type { Member } from '../../member/member.ts';
 import { throwIfRefused } from '../../replica/state-access.ts';
 
-/** A token that its owner has created. The secret does not leave the command line. */
+/** A request to register a token that its owner has created. The secret does not leave the command line. */
 export interface RecoveryRequest {
   readonly id: TokenId;
-  /** SHA-256 of the secret part, hex. */
+  /** The SHA-256 of the token's secret, in hex. */
   readonly hash: string;
   readonly at: Timestamp;
-  /** Made with the key of the node, which requires read access to its data folder. */
+  /** The signature of `recoveryText` with the key of the node, which requires read access to its data folder. */
   readonly signature: string;
 }
 
-/** What is signed. */
+/** Returns the text that the request's signature covers. */
 export function recoveryText({ id, hash, at }: Omit<RecoveryRequest, 'signature'>): string {
   return `quorate token recovery 1 ${id} ${hash} ${at}`;
 }
 
+/** Registers a token for a user who proves access to this node's data folder. */
 export class TokenRecovery {
   readonly #member: Member;
 

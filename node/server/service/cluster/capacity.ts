@@ -16,9 +16,9 @@ const PROCESSORS = availableParallelism();
 const SAMPLE_MS = 1_000;
 /** How often a machine reports its load while that is unchanged. */
 const REPEAT_MS = 10_000;
-/** Older reports are ignored. */
+/** Reports that are older than this are ignored. */
 const STALE_MS = 30_000;
-/** Smaller changes, as parts of the whole, are not reported. */
+/** The smallest change that is reported before `REPEAT_MS`, as a fraction. */
 const SIGNIFICANT_CHANGE = 0.1;
 const SIGNIFICANT_HEAP_CHANGE = 0.05;
 
@@ -70,14 +70,14 @@ export class CapacityView {
     return { load1, memoryFree, diskFree };
   }
 
-  /** How much less each runner has free than the state says, by the last report of its machine. */
+  /** Returns how much less the runner has free than the state says, by the last report of its machine. */
   loadBeyondJobs({ allocations }: Pick<ClusterState, 'allocations'>, runner: NodeId): number {
     const load = this.loadOf(runner);
     const processors = this.#adverts.get(runner)?.advert.processors ?? null;
     return loadBeyondJobs(load === null ? null : { ...load, processors }, allocations.get(runner));
   }
 
-  /** The current value of this node, and the last reported ones of the others. */
+  /** Yields the current heap use of this node, and the last reported use of the others. */
   *heaps(): Generator<HeapUse, undefined> {
     yield { node: this.#member.self, share: this.#heapShare() };
     for (const [node, { advert, at }] of this.#adverts) {
@@ -92,6 +92,7 @@ export class CapacityView {
   }
 
   async #sample(): Promise<void> {
+    // The report is only advisory, so a disk that cannot be measured is reported as having no free space.
     const disk = await statfs(this.#dataDir).catch(() => null);
     const load: Measured = {
       load1: loadavg()[0] ?? 0,
@@ -123,6 +124,7 @@ function readAdvert(bytes: Uint8Array): Advert | null {
   try {
     return advertSchema.parse(decodeVersioned(bytes));
   } catch {
+    // Adverts may be lost anyway, so an unreadable one is dropped.
     return null;
   }
 }

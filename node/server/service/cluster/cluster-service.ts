@@ -16,7 +16,7 @@ import type { ChangeMode, MemberService } from './member-service.ts';
 
 export interface ClusterServiceDependencies {
   readonly inquiry: MemberInquiry;
-  /** As in `MemberPosition`, for this node. */
+  /** Whether the jobs of this node run as root because its operator configured no user. */
   readonly rootJobs: boolean;
   readonly members: Pick<MemberService, 'setRole' | 'remove' | 'transfer'>;
   readonly sealer: Pick<SecretSealer, 'exportKeys'>;
@@ -39,24 +39,29 @@ export class ClusterService {
     this.#dependencies = dependencies;
   }
 
-  /** `stale` asks no other member: what only others know is null then. */
+  /** Describes the cluster. With `stale` no other member is asked, and what only others know is null. */
   async view(consistency: Consistency): Promise<ClusterView> {
     const { self, replica, network, warnings } = this.#member;
     const { inquiry, rootJobs } = this.#dependencies;
     const local = { self, replica, rootJobs, warnings: warnings.list(), connected: network.connected() };
     const times = () => ({ now: Date.now(), monotonic: performance.now() });
     if (consistency === 'stale') {
+      // The view is also useful without the leader's report.
       const report = replica.isLeader ? await inquiry.report().catch(() => null) : null;
       return describeCluster({ ...local, ...times(), report, positions: new Map() });
     }
     await replica.barrier();
     const { voters, learners, learnersNext } = replica.consensus.configuration;
     const others = [...voters, ...learners, ...learnersNext].filter((id) => id !== self);
+    // The view is also useful if the leader does not answer.
     const [report, positions] = await Promise.all([inquiry.report().catch(() => null), inquiry.positions(others)]);
     return describeCluster({ ...local, ...times(), report, positions });
   }
 
-  /** `voter` promotes a learner, `learner` demotes a voter permanently, `automatic` lets the leader decide again. */
+  /**
+   * Sets the role of a member. `voter` promotes a learner, `learner` demotes a voter permanently, and `automatic` lets
+   * the leader decide again.
+   */
   async setRole(
     identity: Identity,
     id: NodeId,
@@ -91,13 +96,14 @@ export class ClusterService {
     return this.view('linearizable');
   }
 
-  /** Resolves once every member refuses the old key. */
+  /** Rotates the cluster key, and resolves once every member refuses the old one. */
   rotateKey({ principal }: Identity): Promise<RotatedKey> {
     return this.#dependencies.keys.rotate(principal);
   }
 
   /**
-   * The whole replicated state, in the format of backup-codec.ts, with all that was acknowledged before the call.
+   * Streams the whole replicated state in the format of backup-codec.ts, with all that was acknowledged before the
+   * call.
    * @throws Fault `overloaded`, `noLeader`
    */
   async backup({ principal }: Identity): Promise<AsyncIterable<Uint8Array>> {
@@ -107,7 +113,7 @@ export class ClusterService {
     return this.#streamBackup();
   }
 
-  /** What decrypts the secrets of a backup. */
+  /** Returns the keys that decrypt the secrets of a backup. */
   async exportKeys({ principal }: Identity): Promise<string[]> {
     await this.#dependencies.access.record(principal, { action: 'exportKeys', ...WHOLE_CLUSTER });
     return this.#dependencies.sealer.exportKeys();

@@ -25,17 +25,17 @@ export interface ClusterSources {
   readonly self: NodeId;
   readonly replica: Pick<Replica, 'consensus' | 'state' | 'applier'>;
   readonly connected: readonly NodeId[];
-  /** Null: the leader was not asked, or did not answer. */
+  /** The leader's report, or null if the leader was not asked or did not answer. */
   readonly report: MemberReport | null;
-  /** Those of the other members. */
+  /** What the other members reported about themselves. */
   readonly positions: ReadonlyMap<NodeId, MemberPosition>;
-  /** As in `MemberPosition`, for this node. */
+  /** Whether the jobs of this node run as root because its operator configured no user. */
   readonly rootJobs: boolean;
-  /** Those of this node. */
+  /** The warnings of this node. */
   readonly warnings: readonly NodeWarning[];
-  /** Milliseconds since 1970. */
+  /** The current time, in milliseconds since the epoch. */
   readonly now: number;
-  /** Milliseconds of the monotonic clock at the same moment. */
+  /** The time of the monotonic clock at the same moment, in milliseconds. */
   readonly monotonic: number;
 }
 
@@ -76,8 +76,8 @@ export function describeCluster(sources: ClusterSources): ClusterView {
 }
 
 /**
- * The view of a node that has removed itself, which lists only the other members. It no longer hears from them, so it
- * must not report them as dead.
+ * Returns the view of a node that has removed itself, which lists only the other members. The node no longer hears from
+ * them, so it must not report them as dead.
  */
 export function withoutSelf(view: ClusterView): ClusterView {
   const others = view.members.filter(({ id }) => id !== view.node);
@@ -93,7 +93,7 @@ export function withoutSelf(view: ClusterView): ClusterView {
   };
 }
 
-/** What the clocks of the members show now, as far as they reported it. */
+/** Returns what the clocks of the members show now, as far as they reported it. */
 function memberClocks({ self, positions, now, monotonic }: ClusterSources): ReadonlyMap<NodeId, Timestamp> {
   const others = [...positions].flatMap(([id, { clock }]) =>
     clock === null ? [] : [[id, clock + monotonic] as const],
@@ -101,16 +101,20 @@ function memberClocks({ self, positions, now, monotonic }: ClusterSources): Read
   return new Map([[self, now], ...others]);
 }
 
-/** Sorted by member, so that the order does not depend on who responded first. */
+/** Returns the warnings of all nodes, sorted by member so that the order does not depend on who responded first. */
 function collectNodeWarnings({ self, warnings, positions, replica, now }: ClusterSources): NodeWarningView[] {
-  // The warnings about teams and workers concern the whole cluster, but released clients accept new codes only in this list.
+  // The warnings about teams and workers concern the whole cluster, but released clients accept new codes only in this
+  // list.
   const own = [...teamWarnings(replica.state, now), ...workerWarnings(replica.state), ...warnings];
   return [[self, { warnings: own }] as const, ...positions]
     .toSorted(([one], [other]) => (one < other ? -1 : 1))
     .flatMap(([member, reported]) => reported.warnings.map((warning) => ({ ...warning, member })));
 }
 
-/** None for a cluster of one member, such as that of a developer: its log already has a warning. */
+/**
+ * Returns advice if jobs run as root. A cluster of one member, such as that of a developer, gets none, because its log
+ * already has a warning.
+ */
 function rootJobsAdvice({ self, rootJobs, positions }: ClusterSources): AdviceView[] {
   const others = [...positions].flatMap(([id, position]) => (position.rootJobs ? [id] : []));
   const members = [...(rootJobs ? [self] : []), ...others].toSorted();
@@ -132,7 +136,9 @@ function describeUpgrade({ replica: { consensus, state }, report, now }: Cluster
   };
 }
 
-/** Uses the report of the leader if there is one, else the connections of this node. */
+/**
+ * Returns the members as this node sees them: by the leader's report if there is one, or else by its own connections.
+ */
 export function memberPicture({
   self,
   replica,
@@ -180,7 +186,7 @@ function memberView(sources: ClusterSources, id: NodeId, role: MemberView['role'
   };
 }
 
-/** Entries of the leader's log that the member does not hold; null when the leader was not asked. */
+/** Returns how many entries of the leader's log the member lacks, or null if the leader has not reported that. */
 function replicationLag({ replica, report }: ClusterSources, id: NodeId): number | null {
   if (report === null) return null;
   if (id === replica.consensus.leader) return 0;

@@ -24,32 +24,37 @@ export interface MemberPicture {
   readonly configuration: Configuration;
   isAlive(node: NodeId): boolean;
   desiredRoleOf(node: NodeId): DesiredRole | null;
-  /** As the leader reports it. */
+  /** The difference between the members' states, as the leader reports it. */
   readonly stateDifference: StateDifference | null;
-  /** Jobs that may be waiting for their children take all the room, so that no queued job fits. */
+  /** Whether jobs that may be waiting for their children occupy all resources, so that no queued job fits. */
   isHeldByParents(): boolean;
-  /** Runners that get no jobs because their machines could not start one, with the reason. */
+  /** Returns the runners that get no jobs because their machines could not start one, with the reason. */
   pausedRunners(): readonly { readonly id: NodeId; readonly reason: string }[];
 }
 
 interface IsolationOffer {
   readonly pool: string | undefined;
-  /** Undefined: all. */
+  /** The projects that the offer is limited to, or undefined if it is open to all. */
   readonly projects: readonly string[] | undefined;
 }
 
 /** Smaller differences between clocks are not reported. */
 export const CLOCK_WRONG_FROM_MS = 5_000;
 
-/** All workers of a pool may have the same fault. */
+/** The most paused runners that get a warning each. All workers of a pool may have the same fault. */
 const PAUSED_NAMED = 10;
 
-/** How many more voters may fail before the cluster stops. 0 as well when it has already stopped. */
+/**
+ * Returns how many more voters may fail before the cluster stops. It is also 0 when the cluster has already stopped.
+ */
 export function faultTolerance({ configuration, isAlive }: MemberPicture): number {
   return Math.max(0, quorumMargin(configuration, isAlive));
 }
 
-/** Warnings for operators, the most serious first. There are none for a cluster of one member, which is intended. */
+/**
+ * Returns the warnings for operators, the most serious first. A cluster of one member gets no warning about its quorum,
+ * because that size is intended.
+ */
 export function clusterWarnings(picture: MemberPicture): readonly WarningView[] {
   return [
     ...quorumWarnings(picture),
@@ -75,7 +80,7 @@ function quorumWarnings({ configuration, isAlive }: MemberPicture): WarningView[
   return [{ code: 'quorumAtRisk', detail, member: null }];
 }
 
-/** If a majority agreed, the others would have stopped. */
+/** Warns of states that differ without a majority. If a majority had agreed, the other members would have stopped. */
 function stateWarnings({ stateDifference }: MemberPicture): WarningView[] {
   if (stateDifference === null) return [];
   const { index, tables, groups } = stateDifference;
@@ -165,13 +170,16 @@ export function teamWarnings(state: ClusterState, now: Timestamp): NodeWarning[]
   });
 }
 
-/** A job that chooses no isolation gets a sandbox, unless it may be a plain process. */
+/**
+ * Returns the isolation that the jobs of a grant need. A job that chooses none gets a sandbox, unless it may be a plain
+ * process.
+ */
 function neededBy({ scopes, isolation = SEPARATED }: Grant): Isolation | null {
   if (!scopes.includes('jobs:write') || isolation.includes('process')) return null;
   return SEPARATED.find((one) => isolation.includes(one)) ?? null;
 }
 
-/** Without duplicates, since thousands of workers may be alike. */
+/** Returns where an isolation is offered. Duplicates are removed, since thousands of workers may be alike. */
 function isolationOffers({ runners, pools }: ClusterState, isolation: Isolation): readonly IsolationOffer[] {
   const machines = [
     ...[...runners.values()].filter(({ state }) => state !== 'lost'),
@@ -183,7 +191,7 @@ function isolationOffers({ runners, pools }: ClusterState, isolation: Isolation)
   return [...new Map(offers.map((offer) => [JSON.stringify(offer), offer])).values()];
 }
 
-/** Both sides may have patterns. One common project is enough. */
+/** Whether an offer is open to a grant. Both may name projects by patterns, and one common project is enough. */
 function serves({ pool, projects }: IsolationOffer, grant: Grant): boolean {
   if (grant.pools !== undefined && (pool === undefined || !grant.pools.includes(pool))) return false;
   if (projects === undefined) return true;

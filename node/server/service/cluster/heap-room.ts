@@ -8,8 +8,9 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { Fill } from '../../../../src/state/index.ts';
 
 /**
- * V8 collects garbage at the latest when the used memory is halfway between what was live and its limit. So above this
- * value at least 0.7 of the limit is live, and the rest is needed to keep working.
+ * The used share of the heap from which submissions are refused. V8 collects garbage at the latest when the used memory
+ * is halfway between what was live and its limit. So above this value at least 0.7 of the limit is live, and the rest
+ * is needed to keep working.
  */
 const FULL = 0.85;
 const LIVE_WHEN_FULL = 2 * FULL - 1;
@@ -17,7 +18,10 @@ const LIVE_WHEN_FULL = 2 * FULL - 1;
 const FULL_FOR_ALL = 0.9;
 /** With this part of the present jobs as the limit, a project has room while it has less than a quarter of them. */
 const CROWDED = 0.85;
-/** The limit of V8 includes the space of new objects, on 64 bits; the process dies when old ones fill the rest. */
+/**
+ * The space for new objects on 64 bits, which V8 includes in its limit. The process dies when old objects fill the
+ * rest.
+ */
 const YOUNG_BYTES = 96 * 2 ** 20;
 const RECENT_MS = 20;
 
@@ -32,7 +36,7 @@ export function heapShare(): number {
   return used / Math.max(1, limit - YOUNG_BYTES);
 }
 
-/** The used bytes of the heap with its garbage, and the live bytes from which submissions may be refused. */
+/** Returns the used bytes of the heap, including garbage, and the live bytes from which submissions may be refused. */
 export function heapFill(): Fill {
   const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
   return { used, max: Math.floor(Math.max(1, limit - YOUNG_BYTES) * LIVE_WHEN_FULL) };
@@ -51,8 +55,8 @@ export function recentHeapShare(): () => number {
 }
 
 /**
- * Every replica has all jobs that are not final in memory. A submission is refused while one of them has no room for
- * more, because a process that runs out of memory dies, and dies again at each start.
+ * Refuses submissions while any replica has no room for more. Every replica keeps all unfinished jobs in memory, and a
+ * process that runs out of memory dies, and dies again at each start.
  */
 export class HeapRoom {
   readonly #heaps: () => Iterable<HeapUse>;
@@ -64,7 +68,11 @@ export class HeapRoom {
     this.#liveJobs = liveJobs;
   }
 
-  /** @param specs of the new jobs; absent: not known @throws Fault `overloaded` */
+  /**
+   * Checks that every heap has room for new jobs.
+   * @param specs the specs of the new jobs, if they are known
+   * @throws Fault `overloaded`
+   */
   expectRoom(specs?: readonly Pick<JobSpec, 'project'>[]): void {
     for (const { node, share } of this.#heaps()) {
       if (share < FULL || (share < FULL_FOR_ALL && specs !== undefined && this.#areFew(specs))) continue;
@@ -74,8 +82,8 @@ export class HeapRoom {
   }
 
   /**
-   * The limits on history are larger than a small heap. While unfinished jobs are the larger part, nothing is refused here,
-   * because those jobs must store their results to end.
+   * Checks that every heap has room for more history, because the limits on history are larger than a small heap.
+   * Nothing is refused while unfinished jobs are the larger part, because those jobs must store their results to end.
    * @param records how many groups, test runs, builds and names the state has
    * @throws Fault `overloaded`
    */

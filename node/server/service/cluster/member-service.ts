@@ -26,15 +26,16 @@ export const MEMBER_SERVICE_TIMES: MemberServiceTimes = { changeMs: 10_000, tran
 
 export interface MemberServiceDependencies {
   readonly inquiry: MemberInquiry;
-  /** Lets a member hand over its blobs. @returns how many are left; null when it cannot be reached */
+  /** Lets a member hand over its blobs. Returns how many are left, or null when the member cannot be reached. */
   readonly handOver: (id: NodeId) => Promise<number | null>;
   /** Resolves when this node learns that it was removed. */
   readonly removed: Promise<void>;
 }
 
 /**
- * Changes of the membership that users request at any node. The desired role is written to the log, so that the current
- * leader applies it, and the next one continues where it stopped. This class checks the request before and waits after.
+ * Handles the membership changes that users request at any node. The desired role is written to the log, so that the
+ * current leader applies it and the next one continues where it stopped. This class checks the request beforehand, and
+ * then waits for the change.
  */
 export class MemberService {
   readonly #member: Member;
@@ -67,7 +68,10 @@ export class MemberService {
     await this.#settled(`${id} is still a voter`, () => !isVoter(this.#configuration, id));
   }
 
-  /** Removes a member once its blobs are on other nodes, unless forced. @throws as `setRole` */
+  /**
+   * Removes a member once its blobs are on other nodes, or at once if forced.
+   * @throws as `setRole`
+   */
   async remove(identity: Identity, id: NodeId, mode: ChangeMode): Promise<void> {
     requireScope(identity);
     const { replica, self } = this.#member;
@@ -153,7 +157,7 @@ export class MemberService {
     await this.#settled(`${id} is not a voter yet`, () => this.#configuration.voters.includes(id));
   }
 
-  /** There is also room when a dead voter can be replaced. */
+  /** Checks that the cluster has room for another voter. There is also room when a dead voter can be replaced. */
   #requireRoom(report: MemberReport): void {
     const { replica } = this.#member;
     const { voters } = this.#configuration;
@@ -209,7 +213,7 @@ export class MemberService {
     throwIfRefused(await replica.propose(identity.principal, [{ kind: 'forgetNode', node: id }]));
   }
 
-  /** The leader makes safe changes by itself, so one may already be in progress. */
+  /** Changes the membership directly. The leader makes safe changes by itself, so a change in progress is no error. */
   async #force(id: NodeId, role: 'learner' | 'none'): Promise<void> {
     try {
       await this.#member.replica.changeMembership(id, role);
@@ -225,7 +229,10 @@ export class MemberService {
   }
 }
 
-/** @throws Fault `timedOut` */
+/**
+ * Polls until `isDone` returns true.
+ * @throws Fault `timedOut`
+ */
 async function waitFor(
   isDone: () => boolean,
   timeoutMs: number,
@@ -243,7 +250,7 @@ function isAlive(report: MemberReport, leader: NodeId | null, id: NodeId): boole
   return id === leader || report.members.some((member) => member.id === id && member.isAlive);
 }
 
-/** The voters that may be dead: a new leader reports all as alive until an election timeout has passed. */
+/** Returns the voters that may be dead: a new leader reports all as alive until an election timeout has passed. */
 function unconfirmedOf(report: MemberReport, configuration: Configuration): NodeId[] {
   return report.members
     .filter((member) => isVoter(configuration, member.id) && member.isAlive && member.heardMsAgo === null)
@@ -271,7 +278,10 @@ function requireReady(report: MemberReport, id: NodeId): void {
   throw new Rejection('memberBehind', `${id} ${progress}: try again when it has caught up`);
 }
 
-/** For changes that consensus makes without a command, where apply cannot check the principal. */
+/**
+ * Requires the scope `cluster:write` for changes that consensus makes without a command, where `apply` cannot check the
+ * principal.
+ */
 export function requireScope(identity: Identity): void {
   if (!allows(identity.scopes, 'cluster:write')) {
     throw new Rejection('forbidden', 'this needs the scope cluster:write');

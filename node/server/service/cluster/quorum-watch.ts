@@ -15,7 +15,10 @@ const REVIEWS_BEFORE_WARNING = 3;
 export class QuorumWatch {
   readonly #member: Member;
   readonly #members: () => MemberPicture;
-  /** The leader warns, and nodes without a leader do. One that leaves has none as soon as the others have removed it. */
+  /**
+   * Returns the role of this node. Only the leader and nodes without a leader warn. A leaving node does not, because it
+   * has no leader as soon as the others have removed it.
+   */
   readonly #role: () => 'leads' | 'follows' | 'leaderless' | 'leaves';
   readonly #seen = new Map<string, { readonly warning: WarningView; readonly times: number }>();
   readonly #reported = new Map<string, WarningView>();

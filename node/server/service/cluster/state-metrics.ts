@@ -14,7 +14,9 @@ const POOL_LOADS = [
   { name: 'quorate_pool_requested_gpus', what: 'GPUs of the jobs', field: 'gpu', perUnit: 1 },
 ] as const;
 
-/** Metrics that are computed from the replicated state at each scrape, so they are the same at every node. */
+/**
+ * Registers the metrics that are computed from the replicated state at each scrape, and so are the same at every node.
+ */
 export function registerStateMetrics(registry: Registry, state: () => ClusterState): void {
   registerScheduleMetrics(registry, state);
   registerPoolMetrics(registry, state);

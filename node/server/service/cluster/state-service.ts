@@ -8,6 +8,7 @@ import { type StateAccess, type StateView, throwIfRefused } from '../../replica/
 import type { CapacityView } from './capacity.ts';
 import type { HeapRoom } from './heap-room.ts';
 
+/** Gives requests access to the replicated state, and refuses new history while a heap is nearly full. */
 export class StateService implements StateAccess {
   readonly #member: Member;
   readonly #capacity: Pick<CapacityView, 'loadOf'>;

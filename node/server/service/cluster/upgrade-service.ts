@@ -11,14 +11,14 @@ import { requireScope } from './member-service.ts';
 
 const TOO_OLD = 'is too old';
 const PREPARE_MS = 10_000;
-/** Every member may write to its disk first. */
+/** The timeout for raising the level. Every member may write to its disk first. */
 const RAISE_MS = 20_000;
 
 /** Raises the level of the cluster when a user asks for it at any node. */
 export class UpgradeService {
   readonly #member: Member;
   readonly #folder: Pick<DataFolder, 'prepareLevel'>;
-  /** The highest level whose jobs this machine's runner process can run. */
+  /** Returns the highest level whose jobs this machine's runner process can run. */
   readonly #runnerLevel: () => number;
 
   constructor(member: Member, folder: Pick<DataFolder, 'prepareLevel'>, runnerLevel: () => number) {
@@ -45,7 +45,9 @@ export class UpgradeService {
     if (tooOld !== null) throw new Rejection(tooOld.code, tooOld.message);
   }
 
-  /** @returns why this node cannot accept data of that level; null when it can, or does */
+  /**
+   * Checks or prepares a level on this node. Returns why the node cannot accept data of that level, or null if it can.
+   */
   async prepareHere(level: number, mode: LevelRequest): Promise<string | null> {
     const runner = this.#runnerLevel();
     if (runner === 0) return 'is not connected to its runner process at the moment';
@@ -57,7 +59,7 @@ export class UpgradeService {
     return null;
   }
 
-  /** Asks a member or this node. @returns as `prepareHere` */
+  /** Checks or prepares a level on any member, including this one, with the result of `prepareHere`. */
   async prepare(member: NodeId, level: number, mode: LevelRequest): Promise<string | null> {
     const { self, network } = this.#member;
     if (member === self) return this.prepareHere(level, mode);
@@ -73,7 +75,7 @@ export class UpgradeService {
     try {
       await dispatch(network, leader, { kind: 'raiseLevel' }, RAISE_MS);
     } catch (error) {
-      // A leader of an older version. The caller then reports the members that are too old.
+      // A leader of an older version does not know the request. The caller then reports the members that are too old.
       if (!isUnknownRequest(error)) throw error;
     }
   }

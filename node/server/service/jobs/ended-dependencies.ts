@@ -20,7 +20,9 @@ type Propose<Job, Result> = (jobs: readonly Job[], ends: KnownEnds) => Promise<r
 export class EndedDependencies {
   readonly #replica: Replica;
   readonly #jobs: JobStore;
-  /** Submissions that are not applied yet. `apply` sees earlier ones first, so they need not be looked up. */
+  /**
+   * The jobs whose submissions are not applied yet. `apply` sees earlier submissions first, so these need no lookup.
+   */
   readonly #inFlight = new Set<JobId>();
 
   constructor({ replica, jobs }: { readonly replica: Replica; readonly jobs: JobStore }) {
@@ -78,7 +80,7 @@ export class EndedDependencies {
     return complete;
   }
 
-  /** How the final ones of these jobs ended. The token of a job may see only the children of that job. */
+  /** Returns how the final ones of these jobs ended. The token of a job may see only the children of that job. */
   async #readEnds(jobs: readonly JobId[], { principal, ...rights }: Identity): Promise<KnownEnds> {
     const ends = new Map<JobId, KnownEnd>();
     if (jobs.length === 0) return ends;

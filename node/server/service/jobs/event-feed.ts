@@ -19,9 +19,9 @@ import { KeptEvents } from './kept-events.ts';
 export interface FeedLimits {
   /** The total weight of the kept events: one for each event, and one for each label of its job. */
   readonly weight: number;
-  /** Events sent at once. */
+  /** The most events that are sent at once. */
   readonly batch: number;
-  /** Events that are filtered before the event loop may do other work. */
+  /** The most events that are filtered before yielding to the event loop. */
   readonly scans: number;
 }
 
@@ -35,18 +35,18 @@ export const FEED_LIMITS: FeedLimits = { weight: 100_000, batch: 256, scans: 2_0
 export const FEED_TIMES: FeedTimes = { gatherMs: 10, aliveMs: 15_000 };
 
 /** What one reader wants, and its position. */
-interface Reader {
+interface FeedReader {
   readonly filter: EventFilter;
   readonly layers: LayerEventRules;
-  place: EventPosition;
+  position: EventPosition;
   /** The number of the next event to filter, counted since the start. */
   number: number;
 }
 
 /**
- * The last changes of the state, for readers that continue where they were. Each reader has a position in one shared
- * list. The list does not grow for a slow reader: when its position is dropped, it gets a gap. Entries of the log have
- * the same changes at every node, so a reader may continue at another one.
+ * Keeps the last changes of the state, for readers that continue where they were. Each reader has a position in one
+ * shared list. The list does not grow for a slow reader: when its position is dropped, it gets a gap. Entries of the
+ * log have the same changes at every node, so a reader may continue at another node.
  */
 export class EventFeed {
   readonly #limits: FeedLimits;
@@ -115,7 +115,7 @@ export class EventFeed {
     signal: AbortSignal,
     layers: LayerEventRules,
   ): AsyncGenerator<readonly FeedItem[], void> {
-    const reader: Reader = { filter, layers, place: after, number: this.#numberAfter(after) };
+    const reader: FeedReader = { filter, layers, position: after, number: this.#numberAfter(after) };
     yield [{ kind: 'alive', id: formatPosition(after) }];
     let aliveDueAt = performance.now() + this.#times.aliveMs;
     while (!signal.aborted) {
@@ -132,13 +132,13 @@ export class EventFeed {
     }
   }
 
-  #collect(reader: Reader): FeedItem[] {
+  #collect(reader: FeedReader): FeedItem[] {
     const { filter, layers } = reader;
     const items: FeedItem[] = [];
-    if (isAfter(this.#since, reader.place)) {
-      const gap = { after: formatPosition(reader.place), resumed: formatPosition(this.#since) };
+    if (isAfter(this.#since, reader.position)) {
+      const gap = { after: formatPosition(reader.position), resumed: formatPosition(this.#since) };
       items.push({ kind: 'gap', gap });
-      reader.place = this.#since;
+      reader.position = this.#since;
     }
     reader.number = Math.max(reader.number, this.#events.first);
     for (let scans = 0; scans < this.#limits.scans && items.length < this.#limits.batch; scans += 1) {
@@ -146,17 +146,17 @@ export class EventFeed {
       if (event === undefined) break;
       reader.number += 1;
       // A reader that comes from another node may be ahead of this one.
-      if (!isAfter(event, reader.place)) continue;
-      reader.place = event;
+      if (!isAfter(event, reader.position)) continue;
+      reader.position = event;
       if (matchesEvent(event.change, filter, layers)) items.push({ kind: 'event', event: toEventView(event, layers) });
     }
     return items;
   }
 
-  #aliveFor(reader: Reader): FeedItem {
+  #aliveFor(reader: FeedReader): FeedItem {
     const isAtEnd = reader.number === this.#events.end;
-    if (isAtEnd && isAfter(this.#last, reader.place)) reader.place = this.#last;
-    return { kind: 'alive', id: formatPosition(reader.place) };
+    if (isAtEnd && isAfter(this.#last, reader.position)) reader.position = this.#last;
+    return { kind: 'alive', id: formatPosition(reader.position) };
   }
 
   #forgetFirst(): void {
@@ -168,15 +168,15 @@ export class EventFeed {
     this.#events.dropBefore(first + 1);
   }
 
-  /** The number of the first kept event after the position. */
-  #numberAfter(place: EventPosition): number {
+  /** Returns the number of the first kept event after the position. */
+  #numberAfter(position: EventPosition): number {
     let { first: low, end: high } = this.#events;
     // Most readers begin at the end, and need no packed events.
-    if (!isAfter(this.#last, place)) return high;
+    if (!isAfter(this.#last, position)) return high;
     while (low < high) {
       const middle = Math.floor((low + high) / 2);
       const event = this.#events.at(middle);
-      if (event !== undefined && !isAfter(event, place)) low = middle + 1;
+      if (event !== undefined && !isAfter(event, position)) low = middle + 1;
       else high = middle;
     }
     return low;

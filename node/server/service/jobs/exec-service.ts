@@ -27,14 +27,16 @@ export interface ExecServiceDependencies {
 export type ExecTarget =
   | {
       readonly command: readonly string[];
-      /** Null: the process gets three pipes. */
+      /** The terminal of the process, or null if it gets three pipes. */
       readonly terminal: Terminal | null;
       readonly role?: ExecRole | undefined;
     }
   | { readonly port: number };
 
 export type ExecCommand = ExecTarget & {
-  /** The process outlives the channel. With `id`, it is one that the same principal has opened before. */
+  /**
+   * If this is set, the process outlives the channel. `id` resumes a process that the same principal has opened before.
+   */
   readonly resumable?: { readonly id: string | undefined; readonly window: number | undefined } | undefined;
 };
 
@@ -86,13 +88,16 @@ export class ExecService {
     return processChannel(stream);
   }
 
-  /** A browser or a client that polls makes many equal connections, which would displace other entries. */
+  /**
+   * Writes an audit entry. Equal connections to a port share one entry for a while, because a browser or a client that
+   * polls makes many of them, which would displace other entries.
+   */
   async #audit(identity: Identity, job: Job, target: ExecTarget): Promise<void> {
     const { access } = this.#dependencies;
     const { token } = identity.access?.state === 'granted' ? identity.access.submitter : identity.principal;
     const principal = { ...identity.principal, token };
     const noted = { kind: 'job', objects: [job.id], project: job.plan.project };
-    // The command itself may contain secrets.
+    // The command itself is not recorded, because it may contain secrets.
     if (!('port' in target)) return await access.record(principal, { action: 'execInJob', ...noted });
     for (const [known, at] of this.#auditedPorts) {
       if (performance.now() - at < LIMITS.portAuditMs) break;
@@ -104,7 +109,10 @@ export class ExecService {
     if (!this.#auditedPorts.has(key)) this.#auditedPorts.set(key, performance.now());
   }
 
-  /** If the job has ended while the client was cut off, its machine still has the last output and the exit. */
+  /**
+   * Returns the attempt in which a process is resumed. If the job has ended while the client was cut off, its machine
+   * still has the last output and the exit.
+   */
   #resumedAttempt(job: Job): Pick<LiveAttempt, 'attempt' | 'runner'> {
     if ('current' in job) return job.current;
     const last = job.past.at(-1);
@@ -115,8 +123,8 @@ export class ExecService {
 }
 
 /**
- * A command can do all that its job can, such as submit jobs with the token of the job. So a token that is limited to
- * projects runs commands only in jobs with the same limits or narrower ones.
+ * Checks that a token which is limited to projects runs commands only in jobs with the same limits or narrower ones. A
+ * command can do all that its job can, such as submit jobs with the token of the job.
  * @throws Rejection `forbidden`
  */
 function expectWithinLimits(identity: Identity, { limits, plan, spec }: Job): void {
@@ -135,8 +143,8 @@ function expectWithinLimits(identity: Identity, { limits, plan, spec }: Job): vo
 }
 
 /**
- * Anyone in a project can name a parent, but only what was submitted with the tokens of a job and its descendants has no
- * more rights than that job.
+ * Checks that a job was submitted with the token of `own` or of one of its descendants. Only such a job is known to
+ * have no more rights than `own`, because anyone in a project can name a parent.
  * @throws Rejection `forbidden`
  */
 async function expectDescendant(jobs: Pick<JobStore, 'find'>, own: JobId, descendant: Job): Promise<void> {

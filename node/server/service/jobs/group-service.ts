@@ -28,7 +28,10 @@ export class GroupService {
     this.#leases = leases;
   }
 
-  /** @throws Rejection `unknownGroup` */
+  /**
+   * Returns the group once it has finished, or its current state after the timeout.
+   * @throws Rejection `unknownGroup`
+   */
   async wait(id: GroupId, timeoutMs: number, signal: AbortSignal): Promise<GroupView> {
     const { replica } = this.#member;
     await replica.barrier();
@@ -41,7 +44,8 @@ export class GroupService {
   }
 
   /**
-   * Resolves only if the leader has begun the lease again after this call, or if the lease is released.
+   * Renews the lease of a group. Resolves only if the leader has restarted the lease after this call, or if the lease
+   * is released.
    * @throws Rejection `unknownGroup`, `forbidden`, `wrongState`, `leaseExpired`; a retryable Fault
    */
   async renew(id: GroupId, by: Principal): Promise<GroupView> {
@@ -57,7 +61,7 @@ export class GroupService {
     const { replica } = this.#member;
     await replica.barrier();
     const group = findGroup(replica.state, id);
-    // Otherwise the jobs of a group could keep each other running after the end of their owner.
+    // Only the creator may renew, or the jobs of a group could keep each other running after the end of their owner.
     if (job !== undefined && group.createdBy !== jobPrincipalId(job.id)) {
       throw new Rejection('forbidden', 'a job can renew only the groups that it has created');
     }

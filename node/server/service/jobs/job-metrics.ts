@@ -6,10 +6,16 @@ import { UseMetrics } from './use-metrics.ts';
 
 const LATENCY_BUCKETS = [0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.3, 1, 3, 10, 60, 600];
 
-/** Clients choose the names of queues, and each one would add a series to the monitoring. */
+/**
+ * The most queues with a series of their own. Clients choose the names of queues, and each would add a series to the
+ * monitoring.
+ */
 export const QUEUE_SERIES = 1000;
 
-/** Metrics of the queue by the state of this node. Times are those of the leader, from entry to entry. */
+/**
+ * The metrics of the queue, from the state of this node. Durations are measured between the leader's times of log
+ * entries.
+ */
 export class JobMetrics {
   readonly #finished: Counter<'state'>;
   readonly #queueSeconds: Histogram;
@@ -73,7 +79,8 @@ function workerCounts({ runners }: ClusterState): readonly (readonly [string, nu
 }
 
 /**
- * The lengths to report. The empty name, which no queue has, stands for all queues that have no series of their own.
+ * Returns the queue lengths to report. The empty name, which no queue has, stands for all queues that have no series of
+ * their own.
  */
 function queueLengths(state: ClusterState): ReadonlyMap<string, number> {
   const lengths = [...queuedByQueue(state)].map(([name, { size }]) => ({ name, size, isSet: state.queues.has(name) }));

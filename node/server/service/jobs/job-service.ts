@@ -28,9 +28,9 @@ const CANCELLED_STATES: Readonly<Record<'any' | 'queued', readonly JobState[]>> 
 
 /** A job as returned to callers that wait for its changes. */
 export interface FollowedJob extends JobView {
-  /** Its last attempt wrote nothing. Absent: it did, or that is unknown. */
+  /** Set if the job's last attempt is known to have written nothing. */
   readonly isSilent?: true;
-  /** It was submitted with a `shareKey`, which clients of the HTTP API cannot set. */
+  /** Set if the job was submitted with a `shareKey`, which clients of the HTTP API cannot set. */
   readonly isShared?: true;
 }
 
@@ -54,14 +54,17 @@ export class JobService {
     this.#inquiry = dependencies.inquiry;
   }
 
-  /** Why a job is in its current state. @throws Rejection `notFound` */
+  /**
+   * Explains why a job is in its current state.
+   * @throws Rejection `notFound`
+   */
   async explain(id: JobId, consistency: Consistency): Promise<ExplanationView> {
-    await this.#settle(consistency);
+    await this.#awaitConsistency(consistency);
     const explanation = toExplanationView(this.#replica.state, await this.#jobs.get(id), Date.now());
-    // It became final while the database was read.
+    // The job became final while the database was read.
     if (explanation === null) return this.explain(id, consistency);
     if (explanation.state !== 'assigned' && explanation.state !== 'running') return explanation;
-    // A running job reports only a wait for the bucket, so other clusters save the request.
+    // A running job can only be waiting for the bucket, so a cluster without one skips the request.
     if (explanation.state === 'running' && bucketOf(this.#replica.state) === null) return explanation;
     const { runner, attempt } = explanation;
     const waitsFor = await this.#inquiry.attemptWait(runner as NodeId, { job: id, attempt });
@@ -74,12 +77,12 @@ export class JobService {
 
   /** @throws Rejection `notFound` */
   async get(id: JobId, consistency: Consistency): Promise<JobView> {
-    await this.#settle(consistency);
+    await this.#awaitConsistency(consistency);
     return toJobView(await this.#jobs.get(id));
   }
 
   async list(query: ListQuery, consistency: Consistency): Promise<Page<JobView>> {
-    await this.#settle(consistency);
+    await this.#awaitConsistency(consistency);
     const { jobs, nextCursor } = await this.#jobs.list(query);
     return { items: jobs.map(toJobView), nextCursor };
   }
@@ -96,8 +99,9 @@ export class JobService {
   }
 
   /**
-   * Uses the state of this node, which has every job that was submitted here.
-   * @throws Rejection `notFound`; at the abort
+   * Returns the job once it is final, or `lastingMs` after its state has first differed from `from`. It reads the state
+   * of this node without a barrier, because that has every job that was submitted here.
+   * @throws Rejection `notFound`; the signal's reason when it aborts
    */
   async changed(id: JobId, from: JobState | null, lastingMs: number, signal: AbortSignal): Promise<FollowedJob> {
     signal.throwIfAborted();
@@ -120,12 +124,18 @@ export class JobService {
     }
   }
 
-  /** Adds a submission that waits for a shared job. @throws Rejection `alreadyFinal`, `wrongState` */
+  /**
+   * Adds a submission that waits for a shared job.
+   * @throws Rejection `alreadyFinal`, `wrongState`
+   */
   async addWaiter(identity: Identity, id: JobId): Promise<void> {
     throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'addWaiter', job: id }]));
   }
 
-  /** The job is cancelled when no submission waits for it any longer. @throws as `addWaiter` */
+  /**
+   * Removes a submission that waits for a shared job. The job is cancelled when none waits for it any longer.
+   * @throws as `addWaiter`
+   */
   async removeWaiter(identity: Identity, id: JobId): Promise<void> {
     throwIfRefused(await this.#replica.propose(identity.principal, [{ kind: 'removeWaiter', job: id }]));
   }
@@ -181,7 +191,7 @@ export class JobService {
    * @throws Rejection `notFound`, `wrongState`
    */
   async retry({ principal }: Identity, id: JobId): Promise<JobView> {
-    await this.#proposeAbout(principal, id, 'retried', async (record, readAt) => {
+    await this.#proposeForFinalJob(principal, id, 'retried', async (record, readAt) => {
       const level = levelOf(this.#replica.state);
       const outcomes = levelHas(level, 'retryWithDependencies') && { outcomes: await this.#outcomesFor(record) };
       return { kind: 'retry', job: id, record, ...outcomes, ...(levelHas(level, 'jobDeletion') && { readAt }) };
@@ -191,7 +201,7 @@ export class JobService {
 
   /** @throws Rejection `notFound`, `wrongState`, `needsUpgrade` */
   async delete({ principal }: Identity, id: JobId): Promise<void> {
-    await this.#proposeAbout(principal, id, 'deleted', (record, readAt) => ({
+    await this.#proposeForFinalJob(principal, id, 'deleted', (record, readAt) => ({
       kind: 'deleteJob',
       purged: purgedJob(record, record),
       readAt,
@@ -199,10 +209,10 @@ export class JobService {
   }
 
   /**
-   * Apply cannot read final jobs, so a command carries what was read here. It is refused as `conflict` if that is
-   * outdated.
+   * Proposes a command about a final job. `apply` cannot read final jobs, so the command carries the record that was
+   * read here. If that record is outdated, the command is refused as `conflict` and built again.
    */
-  async #proposeAbout(
+  async #proposeForFinalJob(
     by: Principal,
     id: JobId,
     participle: 'retried' | 'deleted',
@@ -232,7 +242,7 @@ export class JobService {
     return outcomes;
   }
 
-  async #settle(consistency: Consistency): Promise<void> {
+  async #awaitConsistency(consistency: Consistency): Promise<void> {
     if (consistency === 'linearizable') await this.#replica.barrier();
   }
 }

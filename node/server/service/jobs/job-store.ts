@@ -13,10 +13,10 @@ import type { Candidate } from '../../storage/ports.ts';
 
 export interface ListQuery {
   readonly filter: JobFilter;
-  /** The projects that the caller may see, written as in a grant. Absent: all. */
+  /** The projects that the caller may see, written as in a grant. If this is absent, it may see all. */
   readonly projects?: readonly string[];
   readonly limit: number;
-  /** Opaque; from the previous page. */
+  /** The opaque cursor from the previous page, or null for the first page. */
   readonly cursor: string | null;
 }
 
@@ -33,7 +33,7 @@ export class JobStore {
     const live = state.jobs.get(id);
     if (live !== undefined) return live;
     const stored = await applier.read((store) => store.get('job', id));
-    // It may have been retried while the database was read.
+    // The job may have been retried while the database was read.
     return this.#replica.state.jobs.get(id) ?? stored;
   }
 
@@ -44,7 +44,7 @@ export class JobStore {
     return job;
   }
 
-  /** Without the children of jobs, of which there may be many more. */
+  /** Returns the jobs of a group without their children, of which there may be many more. */
   async allOfGroup(id: GroupId): Promise<readonly Job[]> {
     return await this.#replica.applier.read(async (store) => {
       const found: Job[] = [];
@@ -54,18 +54,18 @@ export class JobStore {
     });
   }
 
-  /** The blob with the archived log of an attempt; null while there is none. */
+  /** Returns the record of an attempt's archived log, or else of an archived copy, or null while there is neither. */
   async findLog(id: JobId, attempt: number): Promise<LogRecord | null> {
     const whole = await this.findWholeLog(id, attempt);
     return whole ?? (await this.#replica.applier.read((store) => store.get('log', copiedLogKey(id, attempt))));
   }
 
-  /** The same, but only if the machine of the attempt archived it. */
+  /** Returns the record of an attempt's log only if the attempt's own machine archived it. */
   async findWholeLog(id: JobId, attempt: number): Promise<LogRecord | null> {
     return await this.#replica.applier.read((store) => store.get('log', logKey(id, attempt)));
   }
 
-  /** Newest first. Reads a bounded number of jobs and returns the cursor for the next ones. */
+  /** Returns a page of jobs, newest first, and the cursor for the next page. It reads a bounded number of jobs. */
   async list(query: ListQuery): Promise<JobPage> {
     const { filter, cursor } = query;
     if (filter.state?.every((state) => state === 'assigned' || state === 'running') === true) {
@@ -82,7 +82,10 @@ interface JobPage {
   readonly nextCursor: string | null;
 }
 
-/** Newest first. A heap orders only the jobs that the page reads: with many runners there are a lot of others. */
+/**
+ * Yields the assigned and running jobs, newest first. A heap orders only the jobs that the page reads, because with
+ * many runners there are a lot of others.
+ */
 function* jobsAtRunners({ allocations, jobs }: ClusterState, before: string | null): Generator<Candidate, void> {
   const ids: JobId[] = [];
   for (const allocation of allocations.values()) {
@@ -123,7 +126,10 @@ async function readPage(
   return { jobs, nextCursor: null };
 }
 
-/** The size of the large parts of a job. A page is encoded at once, which blocks the event loop. */
+/**
+ * Returns the size of the large parts of a job. It limits a page, which is encoded at once and so blocks the event
+ * loop.
+ */
 function sizeOf({ spec, past }: Job): number {
   return JSON.stringify(spec).length + JSON.stringify(past).length;
 }

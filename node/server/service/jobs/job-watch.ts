@@ -39,7 +39,7 @@ export class JobWatch {
     signal.addEventListener('abort', onAbort);
     try {
       while (!signal.aborted) {
-        // Created before the call of `check`, so that a change during it is not missed.
+        // The promise is created before `check` is called, so that a change during the check is not missed.
         const changed = change.next();
         const found = await check(latest);
         if (found !== undefined) return found;

@@ -2,20 +2,26 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type { KeptEvent } from '../../../../src/api/views/to-event-view.ts';
 
 export const BLOCK_EVENTS = 256;
-/** Blocks are packed when less than one was added in this time. Readers that follow have passed them by then. */
+/**
+ * A block is packed once fewer than `BLOCK_EVENTS` events were added in this time. Following readers have passed it by
+ * then.
+ */
 export const PACK_AFTER_MS = 3_000;
 
 interface Block {
-  /** While the block is packed, those of jobs are null. Other events share their records with the state. */
+  /**
+   * The events of the block. While it is packed, the events of jobs are null. Other events are not packed, because they
+   * share their records with the state.
+   */
   events: readonly (KeptEvent | null)[];
-  /** The events of jobs as compressed JSON, with null in the places of others. Null: it was never packed. */
+  /** The events of jobs as compressed JSON, with null in place of other events. Null if the block was never packed. */
   packed: Buffer | null;
   timer?: NodeJS.Timeout;
 }
 
 /**
- * The newest events, numbered from 0 since the start. Those of jobs are compressed once the node is no longer
- * busy: as objects they would be most of the heap of a node that has run many jobs.
+ * Holds the newest events, numbered from 0 since the start. The events of jobs are compressed once the node is no
+ * longer busy, because as objects they would be most of the heap of a node that has run many jobs.
  */
 export class KeptEvents {
   /** Full blocks, by the number of their first event divided by `BLOCK_EVENTS`. */
@@ -50,7 +56,7 @@ export class KeptEvents {
     this.#packLater(block);
   }
 
-  /** @returns undefined for one that was dropped or does not exist yet */
+  /** Returns the event with this number, or undefined if it was dropped or does not exist yet. */
   at(number: number): KeptEvent | undefined {
     if (number < this.#first || number >= this.#end) return undefined;
     const block = this.#blocks.get(blockOf(number));

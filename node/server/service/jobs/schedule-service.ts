@@ -22,12 +22,14 @@ import { throwIfRefused } from '../../replica/state-access.ts';
 import type { HeapRoom } from '../cluster/heap-room.ts';
 
 export interface ScheduleQuery {
-  /** Absent: all projects. */
+  /** Says which projects the caller may see. If it is absent, the caller sees all. */
   readonly sees?: Sees;
-  /** Absent: all that the caller sees. */
+  /** The project to list. If it is absent, all that the caller sees are listed. */
   readonly project?: string | undefined;
   readonly limit: number;
-  /** The page starts after all schedules of this name, or after the one of a name and a project: see `scopedNameKey`. */
+  /**
+   * The page starts after all schedules of this name, or after the one of a name and a project: see `scopedNameKey`.
+   */
   readonly cursor: string | null;
 }
 
@@ -45,7 +47,10 @@ export class ScheduleService {
     this.#room = room;
   }
 
-  /** `existed`: there is an equal one. @throws Rejection `conflict` for a different one of this name */
+  /**
+   * Creates a schedule. `existed` is true if an equal one was there already.
+   * @throws Rejection `conflict` if a different schedule has this name
+   */
   async create(
     identity: Identity,
     name: string,
@@ -59,12 +64,15 @@ export class ScheduleService {
     return { schedule: this.get(nameOfSchedule({ name, spec })), existed: result.ok && result.existed === true };
   }
 
-  /** @throws Rejection `unknownSchedule`, as do the other methods */
+  /**
+   * Returns a schedule with its next times.
+   * @throws Rejection `unknownSchedule`, as do the other methods
+   */
   get(name: FullName): ScheduleView {
     return this.#view(this.#find(name), NEXT_TIMES);
   }
 
-  /** Sorted by name, then by project. */
+  /** Returns a page of schedules, sorted by name and then by project. */
   async list({ limit, cursor, project, sees }: ScheduleQuery, consistency: Consistency): Promise<Page<ScheduleView>> {
     const { replica } = this.#member;
     if (consistency === 'linearizable') await replica.barrier();
@@ -78,11 +86,11 @@ export class ScheduleService {
     const next = rest[limit];
     const items = page.map((name) => this.#view(this.#find(name), 1));
     if (last === undefined || next === undefined) return { items, nextCursor: null };
-    // Members of version 0.2 accept only a name. While there are any, names are unique.
+    // Members of version 0.2 accept only a name as the cursor. While there are such members, names are unique.
     return { items, nextCursor: next.name === last.name ? scopedNameKey(last) : last.name };
   }
 
-  /** Omitted settings keep their values. */
+  /** Changes a schedule. Omitted settings keep their values. */
   async set(
     identity: Identity,
     name: FullName,
@@ -107,7 +115,10 @@ export class ScheduleService {
     await this.#propose(identity, { kind: 'deleteSchedule', ...this.#inCommand(name) });
   }
 
-  /** Fires it at once. @throws Rejection `schedulePaused`, `scheduleBusy`, or why its job was refused */
+  /**
+   * Fires a schedule at once.
+   * @throws Rejection `schedulePaused`, `scheduleBusy`, or why its job was refused
+   */
   async trigger(identity: Identity, name: FullName, idempotency: Idempotency | null): Promise<FiringView> {
     this.#room.expectRoom();
     const id = newId() as JobId;
@@ -122,7 +133,7 @@ export class ScheduleService {
     const schedule = state.schedules.find(name);
     const firing = schedule?.firings.findLast((one) => 'job' in one && one.job === job);
     if (firing !== undefined) return toFiringView(firing);
-    // Later firings have already replaced it in the list.
+    // Later firings have already replaced this one in the schedule's list.
     const outcome = schedule?.buffered?.job === job ? 'buffered' : 'fired';
     return toFiringView({ due: null, at: state.cluster?.clock ?? 0, outcome, job });
   }
@@ -142,7 +153,7 @@ export class ScheduleService {
     return toScheduleView(schedule, this.#nextTimes(schedule, times), unfinished);
   }
 
-  /** Works too for a schedule that the leader has not planned yet. */
+  /** Returns the next firing times, even of a schedule that the leader has not planned yet. */
   #nextTimes({ cron, timeZone, timing }: Schedule, count: number): Timestamp[] {
     if (timing.state === 'paused' || timing.state === 'over') return [];
     const times = timing.state === 'planned' ? [timing.at] : [];
@@ -152,7 +163,7 @@ export class ScheduleService {
       let next = line.next(timing.state === 'planned' ? timing.at : timing.after);
       for (; next !== null && times.length < count; next = line.next(next)) times.push(next);
     } catch (error) {
-      // This node knows other time zones than the one that accepted the schedule.
+      // This node may know other time zones than the node that accepted the schedule.
       if (!(error instanceof Rejection)) throw error;
     }
     return times;

@@ -1,8 +1,11 @@
 import { Condition } from '../../../../src/async/wait.ts';
 
-/** A few clients do not wait for each other. With more, the cost of commits matters more than the wait for one. */
+/**
+ * While fewer submissions than this are in flight, a new one does not wait. With more, the cost of commits matters more
+ * than the wait for one.
+ */
 export const UNGATHERED = 4;
-/** Bounds what gathering adds to a submission when commits are slow, as between distant members. */
+/** The longest that gathering delays a submission. It matters when commits are slow, as between distant members. */
 export const ROUND_WAIT_MS = 25;
 
 /**
@@ -11,13 +14,16 @@ export const ROUND_WAIT_MS = 25;
  * the order of the calls. Without this, 128 clients submit 32 % fewer jobs per second.
  */
 export class SubmissionRounds {
-  /** Submissions that have begun and have no result yet. */
+  /** The number of submissions that have begun and have no result yet. */
   #inFlight = 0;
   #waiting = 0;
   readonly #begun = new Condition();
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param jobs how many it submits; a batch does not wait, and ends the wait of those before it */
+  /**
+   * Calls `submit` when the next round begins.
+   * @param jobs how many jobs are submitted; a batch does not wait, and ends the wait of the submissions before it
+   */
   async run<Result>(jobs: number, submit: () => Promise<Result>): Promise<Result> {
     const begun = this.#begun.next();
     this.#waiting += 1;

@@ -21,7 +21,8 @@ export type SubmitResult =
   | {
       readonly ok: true;
       readonly id: JobId;
-      /** An earlier submission under the same key. */ readonly existed: boolean;
+      /** Whether the job comes from an earlier submission under the same key. */
+      readonly existed: boolean;
     }
   | Refusal;
 
@@ -30,7 +31,7 @@ export interface SubmitItem {
   readonly id?: JobId;
   readonly spec: JobSpec;
   readonly idempotency: Idempotency | null;
-  /** The key of `idempotency` belongs to the group of the job. Absent: to the caller. */
+  /** Set if the key of `idempotency` belongs to the group of the job. Otherwise it belongs to the caller. */
   readonly keyScope?: 'group';
   /** Replaces `idempotency` for a line of a batch that is sent under a key. */
   readonly batch?: BatchKey;
@@ -38,7 +39,7 @@ export interface SubmitItem {
   readonly shareKey?: string;
 }
 
-/** Characters of JSON in the submissions that are proposed together. */
+/** The most characters of JSON in the submissions that are proposed together. */
 const PROPOSAL_CHARACTERS = 1024 * 1024;
 
 export interface SubmitterDependencies {
@@ -65,8 +66,8 @@ export class Submitter {
   }
 
   /**
-   * Resolves with the results in order, once a quorum has all items.
-   * @param traceparent that header of the request
+   * Submits jobs, and resolves with the results in order once a quorum has all of them.
+   * @param traceparent the request's header of that name
    */
   submit(identity: Identity, items: readonly SubmitItem[], traceparent?: unknown): Promise<readonly SubmitResult[]> {
     return this.#rounds.run(items.length, async () => {
@@ -105,7 +106,7 @@ export class Submitter {
     return placeOne(replica.state, plan, Math.random, loadOf, spec);
   }
 
-  /** The id from which the ids of the lines of a batch with this idempotency key are derived. */
+  /** Returns the id from which the ids of the lines of a batch with this idempotency key are derived. */
   async batchBase({ principal }: Identity, key: string): Promise<JobId> {
     await this.#member.replica.barrier();
     const { state } = this.#member.replica;
@@ -122,7 +123,7 @@ export class Submitter {
     return Promise.all(results.map((result, i) => this.#checkRepeatedLine(jobs[i] as NewJob, result)));
   }
 
-  /** A line that was already accepted under the key of its batch must be the same job. */
+  /** Checks that a line which was already accepted under the key of its batch is the same job. */
   async #checkRepeatedLine(item: NewJob, result: SubmitResult): Promise<SubmitResult> {
     if (item.batch === undefined || !result.ok || !result.existed) return result;
     const job = await this.#dependencies.jobs.find(result.id);

@@ -6,9 +6,12 @@ import { collectedMetrics, type Sample } from '../../observability/collected-met
 
 const WAIT_BUCKETS = [0.1, 1, 5, 15, 60, 180, 600, 1800, 7200];
 
-/** Clients choose the names of projects and pools, and each one adds series to the monitoring. */
+/**
+ * The most projects, and the most pools, with series of their own. Clients choose these names, and each adds series to
+ * the monitoring.
+ */
 export const NAMED_SERIES = 500;
-/** The label of all further ones. No project or pool has this name. */
+/** The label that all further projects or pools share. No project or pool has this name. */
 export const OTHERS = '(others)';
 
 const RESOURCES = [
@@ -33,8 +36,8 @@ const RESOURCES = [
 ] as const;
 
 /**
- * Use and waiting time by project and by pool. A project does not include those below it, so the series can be added.
- * All members report the same.
+ * The metrics of use and waiting time, by project and by pool. A project does not include those below it, so the series
+ * can be added. All members report the same values.
  */
 export class UseMetrics {
   readonly #state: () => ClusterState;
@@ -111,7 +114,10 @@ export class UseMetrics {
     }
   }
 
-  /** Added here, because a sample for each of thousands of runners would take milliseconds. */
+  /**
+   * Yields the capacity of each pool. It is summed here, because a sample for each of thousands of runners would take
+   * milliseconds.
+   */
   *#offered(of: (resources: Resources) => number): Generator<Sample> {
     const totals = new Map([['', 0]]);
     for (const { record } of this.#state().allocationList) {
@@ -122,7 +128,10 @@ export class UseMetrics {
   }
 }
 
-/** The first names that this process meets keep their series. */
+/**
+ * Returns a function that maps a name to its label. The first names that this process meets keep their own series, and
+ * the rest share `OTHERS`.
+ */
 function boundedLabel(): (name: string) => string {
   const named = new Set<string>();
   return (name) => {

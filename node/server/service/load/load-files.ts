@@ -9,28 +9,31 @@ export const DAY_MS = 24 * HOUR_MS;
 
 const FILE_NAME = /^(\d+)\.jsonl$/;
 
-/** The first three are sums over the samples; the others are numbers of jobs. */
+/** The figures of a minute. The first three are sums over the samples, and the others are numbers of jobs. */
 export const FIGURES = ['running', 'queued', 'cpuMilli', 'finished', 'failed'] as const;
 export type Figure = (typeof FIGURES)[number];
 
 const amount = z.number().nonnegative();
-/** In the order of `FIGURES`. */
+/** The values of `FIGURES`, in that order. */
 const figures = z.array(amount).length(FIGURES.length);
 
-/** One line of the files. All of it can be added up, so a restart may leave two for the same minute. */
+/** One line of the files. A restart may leave two lines for the same minute, which can be added up. */
 const loadMinute = z.object({
   at: z.int(),
   samples: z.int().positive(),
   all: figures,
   cpuMilliTotal: amount,
   projects: z.array(z.tuple([z.string(), figures])),
-  /** Less busy projects were left out. */
+  /** Whether less busy projects were left out. */
   isCut: z.boolean(),
   pools: z.array(z.tuple([z.string(), amount])),
 });
 export type LoadMinute = z.output<typeof loadMinute>;
 
-/** One file for each hour. They are not synced: what a crash loses or damages is a gap. */
+/**
+ * Stores the load history in one file for each hour. The files are not synced, so what a crash loses or damages becomes
+ * a gap.
+ */
 export class LoadFiles {
   readonly #folder: string;
 
@@ -54,7 +57,10 @@ export class LoadFiles {
     await appendFile(path, `\n${jsonWithChecksum(minute)}`, { mode: 0o600 });
   }
 
-  /** Also removes what a wrong clock has put far into the future. @returns the names of the others */
+  /**
+   * Removes the files that are too old, or that a wrong clock has put far into the future, and returns the names of the
+   * others.
+   */
   async #removeOld(now: number): Promise<string[]> {
     await mkdir(this.#folder, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'EEXIST') throw error;
@@ -73,6 +79,7 @@ function parseLine(line: string): LoadMinute | null {
   try {
     return loadMinute.parse(parseWithChecksum(line));
   } catch {
+    // The files are not synced, so a crash may leave a damaged line. It becomes a gap in the history.
     return null;
   }
 }

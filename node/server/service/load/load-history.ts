@@ -9,11 +9,12 @@ import { addFigures, DAY_MS, type LoadFiles, type LoadMinute, MINUTE_MS, noFigur
 import { type SeriesRequest, toLoadSeries } from './load-series.ts';
 
 const SAMPLE_MS = 5000;
-/** The projects that one minute keeps apart. */
+/** The most projects that have figures of their own in one minute. */
 export const PROJECTS_PER_MINUTE = 100;
-/** Twice a day, because restarts add lines. */
+/** The most records in memory. It is twice the minutes of a day, because restarts add records. */
 const MINUTES_KEPT = (2 * DAY_MS) / MINUTE_MS;
 
+/** What an ended job and a failed job add to the figures, in the order of `FIGURES`. */
 const ENDED = [0, 0, 0, 1, 0];
 const FAILED = [0, 0, 0, 1, 1];
 const NO_FAILURES: ReadonlySet<FinalState> = new Set(['succeeded', 'cancelled']);
@@ -36,7 +37,10 @@ export class LoadHistory {
   readonly #files: Pick<LoadFiles, 'read' | 'append'>;
   #minutes: LoadMinute[] = [];
   #open: OpenMinute | null = null;
-  /** Jobs that ended earlier are applied late, after a restart or a partition, and belong to a gap. */
+  /**
+   * The time from which ended jobs are counted. Jobs that ended earlier are applied late, after a restart or a
+   * partition, and belong to a gap.
+   */
   #countsFrom: number;
   #disk: Promise<void> = Promise.resolve();
   #timer: NodeJS.Timeout | undefined;
@@ -61,7 +65,7 @@ export class LoadHistory {
     await this.#disk;
   }
 
-  /** The state has no counts of ended jobs by project. */
+  /** Counts the jobs that end, because the state has no such counts by project. */
   changed(events: readonly ChangeEvent[]): void {
     for (const event of events) {
       if (event.kind !== 'job' || !('finalAt' in event.job) || event.job.finalAt < this.#countsFrom) continue;
@@ -86,7 +90,10 @@ export class LoadHistory {
     for (const { pool } of state.machines.values()) minute.pools.set(pool, (minute.pools.get(pool) ?? 0) + 1);
   }
 
-  /** @throws Rejection `forbidden` for the project of others */
+  /**
+   * Returns the history of the projects and pools that the caller may see.
+   * @throws Rejection `forbidden` if the caller may not read the jobs of the requested project
+   */
   async read(rights: Rights, { pool, ...query }: HistoryQuery): Promise<LoadHistoryView> {
     if (query.project !== undefined && !allowsIn(rights, 'jobs:read', query.project)) {
       throw new Rejection('forbidden', `this needs the scope jobs:read in the project ${query.project}`);

@@ -15,7 +15,7 @@ export interface SeriesRequest {
 interface Step {
   samples: number;
   cpuMilliTotal: number;
-  /** Null: a project of the caller may have been left out. */
+  /** The sums of the figures, or null if a project of the caller may have been left out. */
   figures: number[] | null;
   readonly pools: Map<string, number>;
 }
@@ -66,7 +66,7 @@ export function toLoadSeries(minutes: readonly LoadMinute[], request: SeriesRequ
 function figuresFor({ rights, project }: SeriesRequest): (minute: LoadMinute) => readonly number[] | null {
   if (project === undefined && allows(rights.scopes, 'jobs:read')) return ({ all }) => all;
   const readable = (rights.grants ?? []).filter(({ scopes }) => scopes.includes('jobs:read'));
-  // A pattern equals no name, so with one every minute that was cut is unknown.
+  // A pattern equals no project's name, so if a grant has a pattern, every minute that was cut counts as unknown.
   const named = new Set(project === undefined ? readable.flatMap(({ projects }) => projects) : [project]);
   const wanted = new Map<string, boolean>();
   const isWanted = (name: string): boolean => {

@@ -2,20 +2,22 @@ import type { LogSection } from '../../../../src/api/views/log-view.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import { plainText, SECTION_MARKER, withoutEscapes } from './line-text.ts';
 
-/** Later sections are plain lines. */
+/** The most sections of a log. The markers of later sections are plain lines. */
 export const SECTIONS_MAX = 1000;
 const DEPTH_MAX = 16;
 
 const SECTION_HINT = /section_(?:start|end):|::(?:end)?group::/;
 const ERROR_HINT = /err|fatal|panic|fail|exception|traceback|not ok|not found|\*\*\*|segmentation/i;
-/** The forms of common compilers, test frameworks and shells. The mere word, as in `0 errors`, is not enough. */
+/**
+ * The error formats of common compilers, test frameworks and shells. The mere word, as in `0 errors`, is not enough.
+ */
 const ERRORS = [
   /(?:^|[\s:[])(?:error|fatal|panic)(?: [a-z]{1,4}\d{1,6}|\[\w{1,12}\])?[:\]]/i,
   /(?:^|[\s[])(?:ERROR|FATAL|FAIL|FAILED|ERR!)(?:$|[\s:\]])/,
   /\w(?:Error|Exception): |^Traceback \(|^not ok |^::error |: \*\*\* |: (?:command )?not found$|Segmentation fault/,
 ];
 const GROUP = '::group::';
-/** No section of GitLab can have this name. */
+/** The name under which a `::group::` is open. No section of GitLab can have this name. */
 const GROUP_NAME = '::';
 
 type Section = { -readonly [Field in keyof LogSection]: LogSection[Field] };
@@ -65,7 +67,7 @@ export class Landmarks {
     this.#open.push({ name, section, sinceMs });
   }
 
-  /** Also ends the sections inside it. */
+  /** Ends the innermost open section of this name, and the sections inside it. */
   #end(name: string, ms: number, line: number): void {
     const depth = this.#open.findLastIndex((open) => open.name === name);
     if (depth === -1) return;

@@ -12,27 +12,27 @@ const SECTION_BYTES = 1024;
 export interface Block {
   readonly stream: OutputStream;
   readonly at: string;
-  /** Offsets in the stream. */
+  /** The offsets in the stream at which the block starts and ends. */
   readonly start: number;
   readonly end: number;
   readonly firstLine: number;
   readonly lines: number;
-  /** What the earlier output of its stream has left in effect, as `styleAfter` returns it. */
+  /** The style that the earlier output of the stream has left in effect, as `styleAfter` returns it. */
   readonly style: string;
-  /** Only of an unfinished line, which need not be read again. */
+  /** The content, which is present only for an unfinished line, so that it need not be read again. */
   readonly bytes?: Buffer;
 }
 
-type Rest = Required<Omit<Block, 'firstLine' | 'lines' | 'style'>>;
+type UnfinishedLine = Required<Omit<Block, 'firstLine' | 'lines' | 'style'>>;
 
-/** Where the lines of a log are, with one entry for each piece. A line gets its number when it is finished. */
+/** Records where the lines of a log are, with one entry for each piece. A line gets its number when it is finished. */
 export class LineIndex {
   readonly numbering: string;
   readonly landmarks = new Landmarks();
   /** How much of each stream was added. */
   readonly offsets = { stdout: 0, stderr: 0 };
   readonly #blocks: Block[] = [];
-  readonly #rests = new Map<OutputStream, Rest>();
+  readonly #unfinished = new Map<OutputStream, UnfinishedLine>();
   readonly #styles = { stdout: '', stderr: '' };
   #finishedLines = 0;
   #isComplete = false;
@@ -46,7 +46,7 @@ export class LineIndex {
   }
 
   get lineCount(): number {
-    return this.#finishedLines + this.#rests.size;
+    return this.#finishedLines + this.#unfinished.size;
   }
 
   get memoryBytes(): number {
@@ -54,29 +54,29 @@ export class LineIndex {
   }
 
   add({ stream, at, data }: LogPiece): void {
-    const before = this.#rests.get(stream);
+    const before = this.#unfinished.get(stream);
     const start = before?.start ?? this.offsets[stream];
     const bytes = Buffer.concat(before === undefined ? [data] : [before.bytes, data]);
     const ends = lineEnds(bytes);
     const used = ends.at(-1) ?? 0;
     const end = (this.offsets[stream] += data.length);
     if (used > 0) this.#append({ stream, at, start, end: start + used, bytes }, ends);
-    this.#rests.delete(stream);
+    this.#unfinished.delete(stream);
     if (used === bytes.length) return;
-    this.#rests.set(stream, { stream, at, start: start + used, end, bytes: Buffer.from(bytes.subarray(used)) });
+    this.#unfinished.set(stream, { stream, at, start: start + used, end, bytes: Buffer.from(bytes.subarray(used)) });
   }
 
-  /** The log has ended, and with it its unfinished lines. */
+  /** Marks the log as ended, which finishes its unfinished lines. */
   complete(): void {
-    for (const rest of this.#rests.values()) this.#append(rest, [rest.bytes.length]);
-    this.#rests.clear();
+    for (const rest of this.#unfinished.values()) this.#append(rest, [rest.bytes.length]);
+    this.#unfinished.clear();
     this.#isComplete = true;
   }
 
-  /** The blocks that have any of these lines. Unfinished lines come last. */
+  /** Returns the blocks that have any of these lines. Unfinished lines come last. */
   blocksOf(first: number, last: number): Block[] {
     if (first > last) return [];
-    const rests = [...this.#rests.values()].map((rest, i) => ({
+    const rests = [...this.#unfinished.values()].map((rest, i) => ({
       ...rest,
       firstLine: this.#finishedLines + 1 + i,
       lines: 1,
@@ -100,7 +100,7 @@ export class LineIndex {
     return low;
   }
 
-  #append({ stream, at, start, end, bytes }: Rest, ends: readonly number[]): void {
+  #append({ stream, at, start, end, bytes }: UnfinishedLine, ends: readonly number[]): void {
     const firstLine = this.#finishedLines + 1;
     const style = this.#styles[stream];
     this.#blocks.push({ stream, at, start, end, firstLine, lines: ends.length, style });

@@ -1,19 +1,24 @@
-/** A longer line continues in the next one, so that the work for each line is bounded and nothing is left out. */
+/**
+ * The most bytes of a line. A longer line continues in the next one, so that the work for each line is bounded and
+ * nothing is left out.
+ */
 export const LINE_BYTES = 8192;
 
 const NEWLINE = 0x0a;
 const UTF8_CONTINUATIONS_MAX = 3;
 
 /* oxlint-disable no-control-regex -- Terminal codes consist of control characters. */
-/** Control sequences, commands for the terminal such as titles, other escapes, and controls except tab and line ends. */
+/**
+ * Matches control sequences, terminal commands such as titles, other escapes, and controls except tab and line ends.
+ */
 const INVISIBLE =
   /\x1b(?:\[[0-?]{0,64}[ -/]{0,4}[@-~]|\][^\x07\x1b\n]{0,2048}(?:\x07|\x1b\\)|[ -/]{0,4}[0-~])|[\0-\x08\v\f\x0e-\x1f\x7f]/g;
 const COLOUR = /^\x1b\[[\d;:]*m$/;
 /* oxlint-enable no-control-regex */
-/** With its kind, Unix time, name and options. */
+/** Matches a section marker of GitLab, and captures its kind, Unix time, name and options. */
 export const SECTION_MARKER = /section_(start|end):(\d{1,12}):([\w.-]{1,200})(\[[^\]\r]{0,200}\])?(?:\r|$)/g;
 
-/** Where each finished line ends, after its line feed. The bytes must begin with a line. */
+/** Returns the offset at which each finished line ends, after its line feed. The bytes must begin with a line. */
 export function lineEnds(bytes: Uint8Array): number[] {
   const ends: number[] = [];
   for (let start = 0; ;) {
@@ -41,18 +46,20 @@ export function withoutEscapes(text: string): string {
   return text.replaceAll(INVISIBLE, '');
 }
 
-/** What a line shows in the end, with its colours: the last text after a carriage return, without section markers. */
+/**
+ * Returns what a line finally shows, with its colours: the last text after a carriage return, without section markers.
+ */
 export function shownText(line: string): string {
   const last = statesOf(line).at(-1) ?? '';
   return last.replaceAll(INVISIBLE, (sequence) => (COLOUR.test(sequence) ? sequence : ''));
 }
 
-/** What comes before the shown text of a line. Its colour codes still apply. */
+/** Returns what comes before the shown text of a line. The colour codes in that part still apply. */
 export function overwrittenText(line: string): string {
   return statesOf(line).slice(0, -1).join('\r');
 }
 
-/** The parts between carriage returns, up to the last visible one. */
+/** Returns the parts of a line between carriage returns, up to the last visible one. */
 function statesOf(line: string): string[] {
   const states = line.replace('\n', '').replaceAll(SECTION_MARKER, '\r').split('\r');
   return states.slice(0, states.findLastIndex((state) => withoutEscapes(state) !== '') + 1);

@@ -13,19 +13,19 @@ import { ChangedLog, linesOf, readBlocks } from './read-blocks.ts';
 const LOG_LINE_LIMITS = {
   /** The memory for the indexes of all logs. */
   cacheBytes: 32 * 1024 * 1024,
-  /** What one request searches. */
+  /** The most bytes that one request searches. */
   searchBytes: 32 * 1024 * 1024,
-  /** Pieces of up to 64 KiB that all requests together work on in one turn of the event loop. */
+  /** The pieces, of up to 64 KiB each, that all requests together work on in one turn of the event loop. */
   piecesPerTurn: 2,
   /** How often a request reads a log that the job keeps emptying. */
   tries: 3,
 };
 
-/** Every node numbers the lines of an ended attempt alike. */
+/** The id of the numbering of an ended attempt's lines, which is the same on every node. */
 const FINAL = 'final';
 
 interface Range {
-  /** Negative: from the end. */
+  /** The first line. A negative number counts from the end. */
   readonly from: number;
   readonly limit: number;
 }
@@ -39,7 +39,7 @@ interface Search {
 
 type LogState = Omit<LogLinesView, 'items'>;
 
-/** Reads logs by lines. A log is indexed when it is first asked for, and later only what it has gained. */
+/** Reads logs by lines. A log is indexed when it is first asked for, and later requests index only its new output. */
 export class LogLines {
   readonly #limits: typeof LOG_LINE_LIMITS;
   readonly #indexes: LRUCache<string, LineIndex>;
@@ -137,7 +137,7 @@ export class LogLines {
     throw new Fault('logUnavailable', 'the job keeps replacing its output: try again, or read the whole log');
   }
 
-  /** What an aborted request has indexed is kept for the next one. */
+  /** Brings the index of a log up to date. What an aborted request has indexed is kept for the next one. */
   async #update(key: string, log: AttemptLog, signal: AbortSignal): Promise<LineIndex> {
     if (!log.hasOutput) return new LineIndex(log.hasEnded ? FINAL : 'empty');
     const index = this.#indexes.get(key) ?? new LineIndex(log.hasEnded ? FINAL : randomUUID());

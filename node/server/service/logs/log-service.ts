@@ -15,13 +15,13 @@ import { type LogName, SharedLogs } from './shared-logs.ts';
 
 export interface LogQuery {
   readonly stream: 'stdout' | 'stderr' | 'both';
-  /** Continues until the attempt has ended. */
+  /** Whether reading continues until the attempt has ended. */
   readonly follow: boolean;
-  /** Only the last lines; null for all. */
+  /** The number of last lines to read, or null for all. */
   readonly tail: number | null;
-  /** Null for the last one. */
+  /** The number of the attempt, or null for the last one. */
   readonly attempt: number | null;
-  /** Continues there and ignores `tail`. */
+  /** The position to continue from. With it, `tail` is ignored. */
   readonly from?: LogPosition;
 }
 
@@ -63,8 +63,8 @@ export class LogService {
   }
 
   /**
-   * Rejects before the first event if possible, so that the error can still be answered with a status. Without an
-   * attempt, following continues through retries until the job is final.
+   * Returns the events of a log. It rejects before the first event if possible, so that the error can still be answered
+   * with a status. If the query names no attempt, following continues through retries until the job is final.
    */
   async read(id: JobId, query: LogQuery, signal: AbortSignal): Promise<AsyncIterable<LogEvent>> {
     await this.#member.replica.barrier();
@@ -79,7 +79,10 @@ export class LogService {
     return begin(this.#readOnce(job.id, attempt, query, signal));
   }
 
-  /** The log of an attempt as it is now, for reading parts of it. @param number null for the last attempt */
+  /**
+   * Returns the log of an attempt as it is now, for reading parts of it.
+   * @param number null for the last attempt
+   */
   async find(id: JobId, number: number | null, signal: AbortSignal): Promise<AttemptLog> {
     await this.#member.replica.barrier();
     const job = await this.#dependencies.jobs.get(id);
@@ -99,7 +102,7 @@ export class LogService {
         assert(attempt !== null, 'only a log with output is read');
         expectNotLost(attempt);
         return this.#sources.open(
-          { ...placeOf(attempt), job: id, attempt: wanted, stream, follow: false },
+          { ...logLocationOf(attempt), job: id, attempt: wanted, stream, follow: false },
           range,
           signal,
         );
@@ -154,11 +157,12 @@ export class LogService {
   async *#open(id: JobId, attempt: Attempt, query: LogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
     expectNotLost(attempt);
     const { stream, follow, tail, from: position } = query;
-    const name: LogName = { ...placeOf(attempt), job: id, attempt: attempt.attempt, stream, follow };
+    const name: LogName = { ...logLocationOf(attempt), job: id, attempt: attempt.attempt, stream, follow };
     const isResumed = position?.attempt === attempt.attempt;
     const last = tail === null || isResumed ? BEGINNING : await this.#sources.tail(name, tail, signal);
     const from = isResumed ? position : last;
-    // A request for what exists by now differs for each reader; all others share one log.
+    // A request for what a running attempt has written so far differs for each reader. All other requests share one
+    // log.
     if (follow || attempt.state === 'ended') yield* this.#shared.read(name, from, signal);
     else yield* this.#sources.open(name, { from, maxBytes: null }, signal);
   }
@@ -166,7 +170,7 @@ export class LogService {
 
 const BEGINNING: LogOffsets = { stdout: 0, stderr: 0 };
 
-function placeOf({ runner, via }: Attempt): Pick<LogName, 'runner' | 'canMove'> {
+function logLocationOf({ runner, via }: Attempt): Pick<LogName, 'runner' | 'canMove'> {
   return via === undefined ? { runner } : { runner: via, canMove: true };
 }
 
@@ -184,12 +188,12 @@ function findAttempt(job: Job, number: number): Attempt | null {
   return job.past.find((attempt) => attempt.attempt === number) ?? null;
 }
 
-/** The log of a worker's attempt exists from its first output on. */
+/** Whether this is a worker's attempt without a log yet. Such a log exists only from the first output on. */
 function awaitsOutput({ runner, via }: Attempt): boolean {
   return via === undefined && isWorkerId(runner);
 }
 
-/** An attempt that ended before it started wrote nothing. */
+/** Whether the attempt may have a log to read. An attempt that ended before it started wrote nothing. */
 function hasOutput(attempt: Attempt): boolean {
   if (awaitsOutput(attempt)) return false;
   if (attempt.state !== 'ended') return attempt.state === 'running';
@@ -227,12 +231,18 @@ export interface AttemptLog {
   readonly job: JobId;
   readonly attempt: number;
   readonly hasEnded: boolean;
-  /** Its machine has archived it. Until then, only the part that was copied from a lost machine may be readable. */
+  /**
+   * Whether the attempt's machine has archived the log. Until then, only the part that was copied from a lost machine
+   * may be readable.
+   */
   readonly isArchived: boolean;
-  /** Without output, `read` must not be called. */
+  /** Whether there is output. If not, `read` must not be called. */
   readonly hasOutput: boolean;
   readonly truncated: readonly OutputStream[];
-  /** May return more than `maxBytes`. Ends early when the request is aborted. @throws Fault `logUnavailable` */
+  /**
+   * Yields the pieces of the log, which may exceed `maxBytes`. It ends early when the request is aborted.
+   * @throws Fault `logUnavailable`
+   */
   read(
     stream: OutputStream | 'both',
     range: { readonly from: LogOffsets; readonly maxBytes: number | null },

@@ -12,9 +12,9 @@ import type { LogName } from './shared-logs.ts';
 export interface LogSourcesDependencies {
   readonly reader: LogReader;
   readonly archive: Pick<ArchivedLogs, 'read' | 'tail'>;
-  /** The blob with the archived log of an attempt; null while there is none. */
+  /** Returns the record of an attempt's archived log, or null while there is none. */
   readonly findLog: (job: JobId, attempt: number) => Promise<LogRecord | null>;
-  /** The member that has a log that can move, according to this replica. */
+  /** Returns the member that now has a log that can move, according to this replica. */
   readonly holderOf: (name: LogName) => Promise<NodeId | undefined>;
   /** Whether the cluster has given up the machine with this log: it lost the attempt, or was removed. */
   readonly isGivenUp: (name: LogName) => Promise<boolean>;
@@ -22,11 +22,14 @@ export interface LogSourcesDependencies {
 
 interface LogRange {
   readonly from: LogOffsets;
-  /** Null: the whole log, or as much as exists when it does not follow. */
+  /** The most bytes to read. Null reads the whole log or, when not following, as much as exists. */
   readonly maxBytes: number | null;
 }
 
-/** Longer than it takes until a machine counts as lost and the copied part of its logs is archived. */
+/**
+ * How long a following reader waits for an unreachable machine. This is longer than it takes until the machine counts
+ * as lost and the copied part of its logs is archived.
+ */
 const UNREACHABLE_WAIT_MS = 30_000;
 const RETRY_MS = 500;
 
@@ -44,7 +47,8 @@ export class LogSources {
   }
 
   /**
-   * A reader that follows waits for an unreachable machine, or until the copied part of the log is archived.
+   * Yields the pieces of a log. A following reader waits for an unreachable machine, or until the copied part of the
+   * log is archived.
    * @throws as `#errorFor`
    */
   async *open(wanted: LogName, range: LogRange, signal: AbortSignal): AsyncGenerator<LogPiece, void> {
@@ -74,7 +78,10 @@ export class LogSources {
     }
   }
 
-  /** Where the last lines of each output begin. @throws as `#errorFor` */
+  /**
+   * Returns the offsets at which the last lines of each output begin.
+   * @throws as `#errorFor`
+   */
   async tail(name: LogName, lines: number, signal: AbortSignal): Promise<LogOffsets> {
     let failure: unknown = null;
     for (const source of await this.#sourcesOf(name)) {
@@ -89,7 +96,10 @@ export class LogSources {
     throw await this.#errorFor(name, failure);
   }
 
-  /** Fault `logUnavailable` for a log that is gone, and `peerUnreachable` for one that this node cannot reach now. */
+  /**
+   * Returns the Fault `logUnavailable` for a log that is gone, and `peerUnreachable` for one that this node cannot
+   * reach now.
+   */
   async #errorFor(name: LogName, cause: unknown): Promise<Error> {
     if (isUnreachable(cause)) {
       const { findLog, isGivenUp } = this.#dependencies;
@@ -105,14 +115,21 @@ export class LogSources {
     return name.canMove === true ? { ...name, runner: (await this.#dependencies.holderOf(name)) ?? name.runner } : name;
   }
 
-  /** The previous member may learn of a move before this one, and remove its files. */
+  /**
+   * Whether the log is at another member now. The previous member may learn of the move, and remove its files, before
+   * this one does.
+   */
   async #hasMoved(name: LogName): Promise<boolean> {
     if (name.canMove !== true) return false;
+    // If the barrier fails, this replica's present state decides, and the caller still has the error of its read.
     await this.#member.replica.barrier().catch(() => {});
     return (await this.#locate(name)).runner !== name.runner;
   }
 
-  /** The local disk comes first. Blobs come before another machine, which may be gone and should not be loaded. */
+  /**
+   * Returns the sources in the order in which they are tried. The local disk comes first. The archive comes before
+   * another machine, which may be gone and should be spared the load.
+   */
   async #sourcesOf({ runner, job, attempt }: LogName): Promise<readonly Source[]> {
     if (runner === this.#member.self) return ['machine', 'archive'];
     const isArchived = (await this.#dependencies.findLog(job, attempt)) !== null;
@@ -157,7 +174,10 @@ function offsetsOf({ stdout, stderr }: LogOffsets): LogOffsets {
   return { stdout, stderr };
 }
 
-/** The error of the machine says more than `NotArchived`, but not that the log is gone if an archive may have it. */
+/**
+ * Returns the error that says more. The machine's error says more than `NotArchived`, but must not claim that the log
+ * is gone if an unreachable archive may have it.
+ */
 function moreSpecific(before: unknown, error: unknown, source: Source): unknown {
   const mayBeArchived = source === 'archive' && (isUnreachable(error) || isBucketFault(error));
   return before === null || before instanceof NotArchived || mayBeArchived ? error : before;

@@ -9,7 +9,10 @@ const WINDOW_BYTES = 1024 * 1024;
 /** The log no longer has what its index says: the job has emptied its output, as `> /dev/stdout` does. */
 export class ChangedLog extends Error {}
 
-/** Reads consecutive blocks, which may be in reverse order. @throws ChangedLog */
+/**
+ * Reads consecutive blocks, which may be in reverse order.
+ * @throws ChangedLog
+ */
 export async function* readBlocks(
   log: AttemptLog,
   blocks: readonly Block[],
@@ -23,7 +26,10 @@ export async function* readBlocks(
   }
 }
 
-/** Returns a function that decodes the line with a number. @throws ChangedLog */
+/**
+ * Returns a function that decodes a line of the block by its number.
+ * @throws ChangedLog
+ */
 export function linesOf({ firstLine, lines }: Block, bytes: Buffer): (line: number) => string {
   const ends = lineEnds(bytes);
   if (ends.at(-1) !== bytes.length) ends.push(bytes.length);

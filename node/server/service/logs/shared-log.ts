@@ -2,13 +2,18 @@ import { LRUCache } from 'lru-cache';
 import type { Semaphore } from '../../../../src/async/semaphore.ts';
 import type { LogOffsets, LogPiece } from '../../../runner/index.ts';
 
-/** `emptied` counts how often the job truncated its outputs before this position, which then has other bytes. */
-interface LogPlace extends LogOffsets {
+/**
+ * A position in a log. `emptied` counts how often the job truncated its outputs before it, because the same offsets
+ * then hold other bytes.
+ */
+interface LogCursor extends LogOffsets {
   readonly emptied: number;
 }
 
 /** The content at a position of a log, and the next position. */
-type LogStep = { readonly kind: 'piece'; readonly piece: LogPiece; readonly next: LogPlace } | { readonly kind: 'end' };
+type LogStep =
+  | { readonly kind: 'piece'; readonly piece: LogPiece; readonly next: LogCursor }
+  | { readonly kind: 'end' };
 
 /** The steps of all logs, each with the function that removes it from its log. */
 export type StepCache = LRUCache<LogStep, () => void>;
@@ -48,7 +53,7 @@ export class SharedLog {
   readonly #runBytes: number;
   readonly #runIdleMs: number;
   readonly #steps = new Map<string, LogStep>();
-  /** By the position of the next step. */
+  /** The runs under way, by the position of their next step. */
   readonly #runs = new Set<string>();
   readonly #waiters = new Map<string, Set<Waiter>>();
   readonly #abandoned = new AbortController();
@@ -68,7 +73,7 @@ export class SharedLog {
     this.#readers += 1;
   }
 
-  /** @returns `empty` when this must not be used again */
+  /** Removes a reader. Returns `empty` if that was the last one, after which this object must not be used again. */
   leave(): 'read' | 'empty' {
     this.#readers -= 1;
     if (this.#readers > 0) return 'read';
@@ -77,10 +82,13 @@ export class SharedLog {
     return 'empty';
   }
 
-  /** Waits for the next step; `gone` at the abort. @throws the error of the run */
-  async stepAt(place: LogPlace, signal: AbortSignal): Promise<LogStep | Gone> {
+  /**
+   * Waits for the step at this position. Returns `gone` when the signal aborts.
+   * @throws the error of the run
+   */
+  async stepAt(cursor: LogCursor, signal: AbortSignal): Promise<LogStep | Gone> {
     if (signal.aborted) return GONE;
-    const key = formatPlace(place);
+    const key = cursorKey(cursor);
     const known = this.#steps.get(key);
     if (known !== undefined) return known;
     const { promise, resolve, reject } = Promise.withResolvers<LogStep | Gone>();
@@ -89,7 +97,7 @@ export class SharedLog {
     this.#waiters.set(key, waiters.add(waiter));
     const leave = (): void => resolve(GONE);
     signal.addEventListener('abort', leave);
-    if (!this.#runs.has(key)) void this.#run(place);
+    if (!this.#runs.has(key)) void this.#run(cursor);
     try {
       return await promise;
     } finally {
@@ -99,65 +107,65 @@ export class SharedLog {
     }
   }
 
-  async #run(start: LogPlace): Promise<void> {
+  async #run(start: LogCursor): Promise<void> {
     const { open, slots } = this.#dependencies;
     const { signal } = this.#abandoned;
-    let place = start;
+    let cursor = start;
     let bytes = 0;
-    this.#runs.add(formatPlace(place));
+    this.#runs.add(cursorKey(cursor));
     try {
       const release = await slots.acquire(signal);
       // A run that waits for new output frees its slot, and continues without one.
       const idle = setTimeout(release, this.#runIdleMs).unref();
       try {
-        for await (const piece of open(place, signal)) {
+        for await (const piece of open(cursor, signal)) {
           idle.refresh();
           bytes += piece.data.length;
-          const next = placeAfter(place, piece);
+          const next = cursorAfter(cursor, piece);
           const { stdout, stderr } = next;
           const withNext = { ...piece, next: { attempt: this.#attempt, stdout, stderr } };
-          this.#runs.delete(formatPlace(place));
-          this.#deliver(place, { kind: 'piece', piece: withNext, next });
-          place = next;
+          this.#runs.delete(cursorKey(cursor));
+          this.#deliver(cursor, { kind: 'piece', piece: withNext, next });
+          cursor = next;
           // Another run continues from there, or has already read it.
-          if (this.#runs.has(formatPlace(place)) || this.#steps.has(formatPlace(place))) return;
-          this.#runs.add(formatPlace(place));
+          if (this.#runs.has(cursorKey(cursor)) || this.#steps.has(cursorKey(cursor))) return;
+          this.#runs.add(cursorKey(cursor));
           if (bytes >= this.#runBytes) break;
         }
       } finally {
         clearTimeout(idle);
         release();
       }
-      this.#runs.delete(formatPlace(place));
+      this.#runs.delete(cursorKey(cursor));
       if (signal.aborted) return;
-      if (bytes < this.#runBytes) this.#deliver(place, { kind: 'end' });
-      else if (this.#waiters.has(formatPlace(place))) void this.#run(place);
+      if (bytes < this.#runBytes) this.#deliver(cursor, { kind: 'end' });
+      else if (this.#waiters.has(cursorKey(cursor))) void this.#run(cursor);
     } catch (error) {
-      this.#runs.delete(formatPlace(place));
-      for (const { reject } of this.#takeWaiters(place)) reject(error);
+      this.#runs.delete(cursorKey(cursor));
+      for (const { reject } of this.#takeWaiters(cursor)) reject(error);
     }
   }
 
-  #deliver(place: LogPlace, step: LogStep): void {
+  #deliver(cursor: LogCursor, step: LogStep): void {
     const { cache } = this.#dependencies;
-    const key = formatPlace(place);
+    const key = cursorKey(cursor);
     // The cache refuses a step that exceeds its whole size.
     if (!this.#steps.has(key) && cache.set(step, () => this.#steps.delete(key)).has(step)) this.#steps.set(key, step);
-    for (const { resolve } of this.#takeWaiters(place)) resolve(step);
+    for (const { resolve } of this.#takeWaiters(cursor)) resolve(step);
   }
 
-  #takeWaiters(place: LogPlace): Iterable<Waiter> {
-    const waiters = this.#waiters.get(formatPlace(place)) ?? new Set();
-    this.#waiters.delete(formatPlace(place));
+  #takeWaiters(cursor: LogCursor): Iterable<Waiter> {
+    const waiters = this.#waiters.get(cursorKey(cursor)) ?? new Set();
+    this.#waiters.delete(cursorKey(cursor));
     return waiters;
   }
 }
 
-function formatPlace({ stdout, stderr, emptied }: LogPlace): string {
+function cursorKey({ stdout, stderr, emptied }: LogCursor): string {
   return `${stdout}/${stderr}/${emptied}`;
 }
 
-function placeAfter(place: LogPlace, { stream, data, offset }: LogPiece): LogPlace {
-  const emptied = place.emptied + (offset === place[stream] ? 0 : 1);
-  return { ...place, [stream]: offset + data.length, emptied };
+function cursorAfter(cursor: LogCursor, { stream, data, offset }: LogPiece): LogCursor {
+  const emptied = cursor.emptied + (offset === cursor[stream] ? 0 : 1);
+  return { ...cursor, [stream]: offset + data.length, emptied };
 }

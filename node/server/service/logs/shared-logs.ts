@@ -8,7 +8,7 @@ import { createStepCache, SharedLog, type StepCache } from './shared-log.ts';
 /** The output of one attempt, as one kind of reader reads it. */
 export interface LogName {
   readonly runner: NodeId;
-  /** `runner` is a member to which the log is sent, and another one may take its place. */
+  /** Set if `runner` is a member to which the log is pushed, so that another member may replace it. */
   readonly canMove?: true;
   readonly job: JobId;
   readonly attempt: number;
@@ -24,14 +24,14 @@ export type OpenLog = (
 ) => AsyncIterable<LogPiece>;
 
 export const SHARED_LOG_LIMITS = {
-  /** What one run reads; the next one starts when a reader gets there. */
+  /** The bytes that one run reads. The next run starts when a reader gets there. */
   runBytes: 1024 * 1024,
   /** The most active runs at this node, not counting those that wait for a job to write. */
   busyRuns: 8,
   runIdleMs: 250,
   /** The total size of pieces of all logs that are kept for slower readers. */
   cacheBytes: 32 * 1024 * 1024,
-  /** Pieces that readers get in one turn of the event loop, each up to 64 KiB: writing them needs a few ms. */
+  /** The pieces, of up to 64 KiB each, that readers get in one turn of the event loop. Writing them takes a few ms. */
   piecesPerTurn: 8,
 } as const;
 
@@ -62,7 +62,9 @@ export class SharedLogs {
     return this.#cache.calculatedSize;
   }
 
-  /** Ends early at the abort. All readers at the same position get the same error. */
+  /**
+   * Yields a log from these offsets until it ends or the signal aborts. All readers at one position get the same error.
+   */
   async *read(name: LogName, from: LogOffsets, signal: AbortSignal): AsyncGenerator<LogEvent, void> {
     const key = `${name.runner}/${name.job}/${name.attempt}/${name.stream}/${name.follow}`;
     const log = this.#enter(key, name);

@@ -17,9 +17,9 @@ import { throwIfRefused } from '../../replica/state-access.ts';
 
 export interface BucketRequest {
   readonly address: string;
-  /** Absent: each member uses those of its machine. */
+  /** The credentials for the bucket. If they are absent, each member uses those of its machine. */
   readonly credentials: StoredCredentials | undefined;
-  /** Null keeps the value. */
+  /** The space that the cluster may use in the bucket, or null to keep the present value. */
   readonly spaceBytes: number | null;
 }
 
@@ -28,7 +28,9 @@ export interface BucketServiceDependencies {
   readonly connect: (access: Pick<BucketSettings, 'address' | 'env'>) => Promise<Target>;
 }
 
-/** Gives the cluster its bucket. Settings reach the state only after this member has written to the bucket with them. */
+/**
+ * Gives the cluster its bucket. Settings reach the state only after this member has written to the bucket with them.
+ */
 export class BucketService {
   readonly #member: Pick<Member, 'replica'>;
   readonly #dependencies: BucketServiceDependencies;
@@ -78,7 +80,10 @@ export class BucketService {
   }
 }
 
-/** A client would take the errors of the service for those of its own token or of this member, and try another one. */
+/**
+ * Turns an error of the bucket into a rejection. A client would otherwise mistake it for an error of its own token or
+ * of this member, and try another one.
+ */
 function asRejection(error: unknown): unknown {
   if (error instanceof Rejection && error.code === 'conflict') return error;
   const isLate = error instanceof DOMException && error.name === 'TimeoutError';

@@ -39,19 +39,22 @@ export interface StorageSources {
 export interface BucketSources {
   readonly settings: BucketView;
   readonly status: Pick<BucketStatus, 'blobs' | 'damagedBlobs'>;
-  /** Null: the count has not ended. */
+  /** The use of the bucket, or null if the count has not ended. */
   readonly usage: SpaceUsage | null;
 }
 
 /** What a caller has asked for and may see. */
 export interface Selection {
-  /** Whether that includes the members, and the limits that are not those of a project. */
+  /** Whether the selection includes the members, and the limits that are not those of a project. */
   readonly hasCluster: boolean;
   hasContentOf(project: string): boolean;
   hasLimitsOf(project: string): boolean;
 }
 
-/** @throws Rejection `forbidden` if the caller may see neither the project nor those below it */
+/**
+ * Returns what the caller may see of the wanted project, or of the whole cluster.
+ * @throws Rejection `forbidden` if the caller may see neither the project nor those below it
+ */
 export function selectionFor(rights: Rights, wanted?: string): Selection {
   const sees = (project: string): boolean => allowsIn(rights, 'jobs:read', project);
   if (wanted === undefined)
@@ -61,12 +64,12 @@ export function selectionFor(rights: Rights, wanted?: string): Selection {
   return {
     hasCluster: false,
     hasContentOf: (project) => sees(project) && isInProject(project, wanted),
-    // The limits of the projects above it apply to it too.
+    // The limits of the projects above the wanted one apply to it too.
     hasLimitsOf: (project) => sees(project) && (isInProject(project, wanted) || isInProject(wanted, project)),
   };
 }
 
-/** Adds what the members have counted. Nothing is guessed for those that have not. */
+/** Sums what the members have counted. Nothing is guessed for members that have not. */
 export function describeStorage(sources: StorageSources, selection: Selection): StorageView {
   const members = sources.answers.map(toMemberView);
   const parts = sources.answers.flatMap(({ report }) =>

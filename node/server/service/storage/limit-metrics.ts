@@ -7,7 +7,10 @@ import { NAMED_SERIES } from '../jobs/use-metrics.ts';
 
 const LABELS = ['limit', 'effect', 'project'];
 
-/** @param uses as of the last review, so that a scrape measures nothing */
+/**
+ * Registers the metrics of limits.
+ * @param uses returns the uses as of the last review, so that a scrape measures nothing
+ */
 export function registerLimitMetrics(registry: Registry, uses: () => readonly LimitUse[]): void {
   const { gauges } = collectedMetrics(registry);
   const reported = oncePerScrape(() => withFullestProjects(uses()));

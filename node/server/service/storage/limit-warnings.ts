@@ -6,13 +6,13 @@ import type { NodeWarningCode } from '../../../platform/node-warnings.ts';
 export interface LimitWarning {
   readonly code: NodeWarningCode;
   readonly limit: FillingLimit;
-  /** Null: there is no reason to warn. */
+  /** The text of the warning, or null if there is no reason to warn. */
   readonly detail: string | null;
 }
 
 /**
- * The warning of one member for each limit. Only the leader warns of the limits of the cluster and of projects, so that the
- * status shows them once. No text names a project, because the right to read the status does not include that.
+ * Returns one member's warning for each limit. Only the leader warns of the limits of the cluster and of projects, so
+ * that the status shows them once. No text names a project, because the right to read the status does not include that.
  */
 export function limitWarnings(uses: readonly LimitUse[], role: 'leader' | 'follower'): readonly LimitWarning[] {
   const nearlyFull = Map.groupBy(uses.filter(needsWarning), ({ limit }) => limit);
@@ -29,7 +29,7 @@ function codeOf({ of, effect }: LimitGuide): NodeWarningCode {
   return of === 'project' ? 'projectNearlyFull' : 'limitNearlyFull';
 }
 
-/** Each change of the text is logged, so the use is given in steps of ten percent. */
+/** Returns the text of a warning. Each change of the text is logged, so the use is given in steps of ten percent. */
 function describe({ what, of, effect }: LimitGuide, uses: readonly LimitUse[]): string {
   if (effect === 'cutsHistory') return historyCutText(what);
   const least = uses.reduce((part, use) => Math.min(part, usedPart(use)), 1);

@@ -11,7 +11,10 @@ import { limitWarnings } from './limit-warnings.ts';
 const REVIEW_MS = 30_000;
 /** Between exact measurements, the sizes may include content that is no longer needed. */
 const EXACT_EVERY_MS = 5 * 60_000;
-/** A member may hold more than its even part of the kept content. From this estimate on, its blobs are counted too. */
+/**
+ * The estimated use of the store from which its blobs are counted too, because a member may hold more than its even
+ * part of the kept content.
+ */
 const COUNT_FROM_PART = 0.4;
 /** The lowest of this many uses of the heap stands for its live part. */
 const HEAP_SAMPLES = 4;
@@ -19,11 +22,13 @@ const HEAP_SAMPLES = 4;
 export interface LimitWatchDependencies {
   readonly blobs: Pick<BlobClient, 'measureAll' | 'usage'>;
   readonly heap: () => Fill;
-  /** Null: this node has not counted them. Only the leader does. */
+  /** Returns the number of final jobs, or null if this node has not counted them. Only the leader counts them. */
   readonly finalJobs: () => number | null;
 }
 
-/** Keeps the uses of the limits current, and warns of those that are nearly full. The blob thread measures the content. */
+/**
+ * Keeps the uses of the limits current, and warns of those that are nearly full. The blob thread measures the content.
+ */
 export class LimitWatch {
   readonly #member: Member;
   readonly #dependencies: LimitWatchDependencies;
@@ -45,7 +50,7 @@ export class LimitWatch {
     this.#count = new CostlyResult(() => this.#countBlobs(), member.monotonicNow);
   }
 
-  /** As of the last review or measurement. */
+  /** The uses of the limits as of the last review or measurement. */
   get uses(): readonly LimitUse[] {
     return this.#uses;
   }
@@ -60,7 +65,7 @@ export class LimitWatch {
     this.#timer = null;
   }
 
-  /** The limits of the state do not wait for a measurement that takes long. */
+  /** Updates the uses. The limits of the state are evaluated first, so that they do not wait for a slow measurement. */
   async review(): Promise<void> {
     this.#heaps = [...this.#heaps, this.#dependencies.heap()].slice(-HEAP_SAMPLES);
     this.#evaluate();
@@ -76,17 +81,23 @@ export class LimitWatch {
     await this.#countIfFilling();
   }
 
-  /** As `BlobClient.usage`, but callers share the count, and it corrects the use of the store. */
+  /** Counts the blobs as `BlobClient.usage` does. Callers share the count, which also corrects the use of the store. */
   usage(): Promise<SpaceUsage | null> {
     return this.#count.get();
   }
 
-  /** For a client that wants the present values. @throws Fault as `measureAll` */
+  /**
+   * Measures the content exactly, for a client that wants the present values.
+   * @throws Fault as `measureAll`
+   */
   async refresh(): Promise<void> {
     await this.#exactMeasurement.get();
   }
 
-  /** An exact measurement reads trees again, so it is made rarely, and before each new warning. */
+  /**
+   * Measures the content. An exact measurement reads trees again, so it is made only rarely and before each new
+   * warning.
+   */
   async #measure(): Promise<void> {
     const { replica, monotonicNow } = this.#member;
     const { blobs } = this.#dependencies;

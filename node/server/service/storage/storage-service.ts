@@ -61,14 +61,19 @@ export class StorageService {
     return bucket === null ? view : { ...view, bucket: describeBucket(bucket, selection) };
   }
 
-  /** The answer comes from the last review, so every open console can ask for it. */
+  /**
+   * Returns the nearly full limits of projects. They come from the last review, so every open console can ask for them.
+   */
   warnings(rights: Rights): LimitUsesView {
     const { self } = this.#member;
     const uses = this.#limits.uses.filter((use) => use.project !== null && needsWarning(use));
     return { limits: describeLimits({ self, uses, answers: [] }, selectionFor(rights)) };
   }
 
-  /** What only this member knows. @throws Fault `diskFailed` */
+  /**
+   * Returns what only this member knows about its storage.
+   * @throws Fault `diskFailed`
+   */
   async reportHere(): Promise<StorageReport> {
     const [bucket, usage] = await Promise.all([
       this.#bucket.status(),
@@ -83,7 +88,7 @@ export class StorageService {
     };
   }
 
-  /** Null unless the cluster has a bucket. */
+  /** Reads the status and use of the bucket, or returns null if the cluster has none. */
   async #readBucket(): Promise<BucketSources | null> {
     const status = await this.#bucket.status();
     const settings = status === null ? null : toBucketView(this.#member.replica.state);
