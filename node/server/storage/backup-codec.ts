@@ -24,7 +24,7 @@ export interface BackupHead {
   readonly node: string;
   /** The version of the program that made the backup. */
   readonly version: string;
-  /** RFC 3339. */
+  /** When the backup was made, in RFC 3339. */
   readonly madeAt: string;
   /** The position of the state in the log. */
   readonly snapshot: SnapshotMeta;
@@ -39,7 +39,10 @@ const headSchema = z.object({
   snapshot: z.strictObject({ index: count, term: count, configuration: configurationSchema }),
 });
 
-/** @param dump a snapshot's bytes, at the index in the header */
+/**
+ * Yields the bytes of a backup.
+ * @param dump the bytes of a snapshot at the index in the header
+ */
 export async function* encodeBackup(
   head: BackupHead,
   dump: AsyncIterable<Uint8Array>,
@@ -61,7 +64,10 @@ export interface BackupReader {
   readonly dump: AsyncGenerator<Uint8Array, void>;
 }
 
-/** @throws Fault `corrupt`, Rejection `wrongVersion` */
+/**
+ * Reads the header of a backup, and returns it with a reader for the rest.
+ * @throws Fault `corrupt`, Rejection `wrongVersion`
+ */
 export async function readBackup(chunks: AsyncIterable<Uint8Array>): Promise<BackupReader> {
   const source = new ByteReader(chunks);
   const front = await readExactly(source, FRONT_BYTES);
@@ -81,7 +87,10 @@ export async function readBackup(chunks: AsyncIterable<Uint8Array>): Promise<Bac
   return { head: { ...decodeHead(head), level: version }, dump: readDumpPart(source, hash) };
 }
 
-/** Withholds the last bytes until the end of the file, because they may be the hash. */
+/**
+ * Yields the snapshot and verifies the hash. The last bytes are withheld until the file ends, because they may be the
+ * hash.
+ */
 async function* readDumpPart(source: ByteReader, hash: Hash): AsyncGenerator<Uint8Array, void> {
   let held = Buffer.alloc(0);
   for (let chunk = await source.read(); chunk !== null; chunk = await source.read()) {

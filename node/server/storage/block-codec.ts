@@ -22,8 +22,8 @@ export function encodeEntries(entries: readonly Entry[]): Uint8Array {
 }
 
 /**
- * The `data` of each entry is a view into `bytes`: neither may be modified, and one entry keeps all of `bytes` in
- * memory.
+ * Decodes entries. The `data` of each is a view into `bytes`, so neither may be modified, and one entry keeps all of
+ * `bytes` in memory.
  * @throws Fault `corrupt`, Rejection `wrongVersion`
  */
 export function decodeEntries(bytes: Uint8Array): Entry[] {

@@ -16,7 +16,7 @@ import { withRepair } from './repair-advice.ts';
  * hold. Programs refuse folders of a higher version than theirs.
  */
 export const FORMAT_VERSION = LATEST_LEVEL;
-/** New folders can be opened by every version until their cluster has a higher level. */
+/** The version of a new folder, which every program can open until the cluster has a higher level. */
 const FIRST_VERSION = 1;
 const FORMAT_FILE = 'format.json';
 /** Where a restore builds a data folder inside a volume. While it exists, the rest of the volume is incomplete. */
@@ -35,9 +35,15 @@ export interface DataFolder {
   readonly format: FolderFormat;
   /** The folder of each component. */
   readonly parts: Readonly<Record<'log' | 'state' | 'blobs' | 'inputs' | 'runner', string>>;
-  /** @throws Rejection `conflict` when the folder is another node's */
+  /**
+   * Records the node that owns the folder.
+   * @throws Rejection `conflict` when the folder is another node's
+   */
   bindNode(nodeId: string): Promise<void>;
-  /** @throws Rejection `wrongCluster` when the folder belongs to another cluster */
+  /**
+   * Records the cluster that the folder belongs to.
+   * @throws Rejection `wrongCluster` when the folder belongs to another cluster
+   */
   bindCluster(clusterId: string): Promise<void>;
   /**
    * Accepts data of a level, durably and permanently: programs that do not support it refuse the folder from now on.
@@ -56,8 +62,8 @@ export interface DataFolder {
 }
 
 /**
- * Opens the existing folder of a node. It never creates one. @throws as `openDataFolder`; Rejection `notFound`,
- * `forbidden` when it is another user's
+ * Opens the existing folder of a node, and never creates one.
+ * @throws as `openDataFolder`; Rejection `notFound`, `forbidden` when it is another user's
  */
 export async function openNodeFolder(
   path: string,
@@ -71,7 +77,10 @@ export async function openNodeFolder(
   throw noNode(path);
 }
 
-/** Files that another user, such as root, creates in the folder could not be opened by the node. */
+/**
+ * Checks that this process runs as the node's user. The node could not open files that another user, such as root,
+ * creates in its folder.
+ */
 async function expectOwnUser(path: string): Promise<void> {
   const { uid } = await withFolderInError(path, () => stat(join(path, FORMAT_FILE)));
   const own = process.getuid?.() ?? uid;
@@ -86,8 +95,8 @@ function noNode(path: string): Rejection {
 
 /**
  * Opens a data folder, or creates one that only its owner can read.
- * @throws Rejection `conflict` when another node or a restore uses it, `wrongVersion` when a newer program wrote it; Fault
- *   `corrupt`, `diskFull`, `diskFailed`
+ * @throws Rejection `conflict` when another node or a restore uses it, `wrongVersion` when a newer program wrote it;
+ *   Fault `corrupt`, `diskFull`, `diskFailed`
  */
 export async function openDataFolder(path: string): Promise<DataFolder> {
   if (existsSync(join(path, RESTORING)))
@@ -124,7 +133,10 @@ async function readFormat(path: string): Promise<FolderFormat> {
   return format;
 }
 
-/** Null for a new folder. It needs no lock. @throws Rejection `wrongVersion`; Fault `corrupt`; a system error */
+/**
+ * Reads the format of a folder without taking its lock, or returns null for a new folder.
+ * @throws Rejection `wrongVersion`; Fault `corrupt`; a system error
+ */
 export async function readStoredFormat(path: string): Promise<FolderFormat | null> {
   const file = join(path, FORMAT_FILE);
   const text = await readIfPresent(file);
@@ -148,7 +160,7 @@ function parseFormat(file: string, text: string): unknown {
   }
 }
 
-/** `quorate rejoin` needs this file too. */
+/** Returns a fault that advises replacing the folder, because `quorate rejoin` needs this file too. */
 function unreadableFormat(file: string, cause: unknown): Fault {
   return withRepair(new Fault('corrupt', `${file} cannot be read`, { cause }), 'replace');
 }

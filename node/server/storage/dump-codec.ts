@@ -69,7 +69,10 @@ export interface DumpReader {
   readonly frames: AsyncGenerator<readonly Row[]>;
 }
 
-/** @throws Fault `corrupt`, Rejection `wrongVersion` */
+/**
+ * Reads the header of a snapshot, and returns a reader for its rows.
+ * @throws Fault `corrupt`, Rejection `wrongVersion`
+ */
 export async function readDump(chunks: AsyncIterable<Uint8Array>): Promise<DumpReader> {
   const source = new DumpSource(chunks);
   const header = await source.read(HEADER_BYTES);

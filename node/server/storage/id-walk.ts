@@ -5,19 +5,21 @@ import type { Snapshot, StateDatabase } from './state-database.ts';
 export type IdSet =
   /** The jobs whose id follows this prefix in a key. */
   | { readonly kind: 'keys'; readonly prefix: string }
-  /** The ids are in ascending order. */
+  /** The jobs with these ids, which are in ascending order. */
   | { readonly kind: 'listed'; readonly ids: readonly JobId[] }
   | { readonly kind: 'union' | 'intersection'; readonly sets: readonly IdSet[] };
 
 export interface WalkedId {
   readonly id: JobId;
-  /** False: the walk has only passed this id. A caller that has no time left can continue below it. */
+  /** False if the walk has only passed this id. A caller that has no time left can continue below it. */
   readonly isInSet: boolean;
 }
 
-/** Sorts after every id. */
+/** A string that sorts after every id. */
 const AFTER_IDS = '~';
-/** The keys of one read. The number grows while most of them are used, and is small for a set that is skipped through. */
+/**
+ * The number of keys in one read. It grows while most of them are used, and is small for a set that is skipped through.
+ */
 const READ_KEYS = { min: 8, max: 512 } as const;
 
 /**
@@ -64,12 +66,15 @@ export async function* walkIds(
   }
 }
 
-/** All ids have the same length, so none lies between the result and `id`. */
+/** Returns the bound just below an id. All ids have the same length, so none lies between the result and `id`. */
 function justBelow(id: string): string {
   return id.slice(0, -1) + String.fromCharCode(id.charCodeAt(id.length - 1) - 1);
 }
 
-/** @param ids in ascending order. Those that are passed are removed */
+/**
+ * Returns the `Descend` of a list.
+ * @param ids in ascending order; the ids that are passed are removed from the array
+ */
 function descendIn(ids: string[]): (bound: string) => string | null {
   return (bound) => {
     while ((ids.at(-1) ?? bound) > bound) ids.pop();

@@ -7,7 +7,7 @@ import type { Candidate, JobsAmong, JobSearch } from './ports.ts';
 import { readRows, type Row, type Snapshot, type StateDatabase } from './state-database.ts';
 import { FINAL_JOB_PREFIX, TABLE_PREFIXES } from './state-keys.ts';
 
-/** Rows of the first read. It is small because most lists are short pages of the newest jobs. */
+/** The number of rows in the first read. It is small because most lists are short pages of the newest jobs. */
 const FIRST_STEP = 32;
 const LAST_STEP = 256;
 
@@ -21,7 +21,7 @@ interface Loading extends Pick<JobSearch, 'live'> {
 
 const AS_STORED: Loading = { live: new Map(), isWorthDecoding: () => true };
 
-/** Live and final jobs as they are now, merged, newest id first; only ids below `before`. */
+/** Yields the live and final jobs as they are now whose ids are below `before`, newest id first. */
 export async function* mergedJobs(database: StateDatabase, before: string | null): AsyncGenerator<Job> {
   const snapshot = database.snapshot();
   const live = readRows(database, { ...newestFirst(TABLE_PREFIXES.job, before), snapshot });
@@ -34,7 +34,10 @@ export async function* mergedJobs(database: StateDatabase, before: string | null
   }
 }
 
-/** Live and final jobs that share a property, found by the index, newest ID first; only ids below `before`. */
+/**
+ * Yields the live and final jobs that share a property and whose ids are below `before`, newest id first. They are
+ * found through the index.
+ */
 export async function* jobsAmong(
   database: StateDatabase,
   among: JobsAmong,
@@ -45,7 +48,7 @@ export async function* jobsAmong(
   }
 }
 
-/** See `StateStore.candidates`. */
+/** Implements `StateStore.candidates`. */
 export function searchJobs(
   database: StateDatabase,
   search: JobSearch,
@@ -57,8 +60,9 @@ export function searchJobs(
 }
 
 /**
- * No index helps to find words. A record holds its texts in UTF-8, though, so its bytes show whether it may contain an
- * ASCII word. That takes a fraction of the time of decoding it.
+ * Returns a quick test of whether a stored job may contain the search words, for which there is no index. A record
+ * holds its texts in UTF-8, so its bytes show whether it may contain an ASCII word. That takes a fraction of the time
+ * of decoding it.
  */
 function wordCheck(search = ''): Loading['isWorthDecoding'] {
   const words = search.toLowerCase().split(/\s+/);

@@ -9,7 +9,10 @@ import type { JobsAmong, JobSearch } from './ports.ts';
 import { indexPrefix } from './state-index.ts';
 import { FINAL_JOB_PREFIX, TABLE_PREFIXES } from './state-keys.ts';
 
-/** Each of these needs a reader of its own. Further labels, and longer lists of projects, are checked on the jobs. */
+/**
+ * The most labels and projects that are looked up in indexes, because each needs a reader of its own. Further labels,
+ * and longer lists of projects, are checked on the jobs.
+ */
 const LABELS_MAX = 8;
 const PROJECTS_MAX = 64;
 
@@ -25,7 +28,10 @@ const FINAL_JOBS: IdSet = { kind: 'keys', prefix: FINAL_JOB_PREFIX };
 export interface SearchContext {
   /** Whether the rows of job-terms.ts can be used. */
   readonly terms: 'complete' | 'incomplete';
-  /** The jobs with changes that may not be in the database yet. It may have them as live although they have ended. */
+  /**
+   * The jobs with changes that may not be in the database yet. The database may have them as live although they have
+   * ended.
+   */
   readonly unwritten: readonly JobId[];
 }
 
@@ -87,7 +93,10 @@ function termsOf({ shortId, name, label = {}, runner, queue }: JobFilter): strin
   return terms;
 }
 
-/** Returns null if no index covers all of the projects. @param patterns as in a grant */
+/**
+ * Returns the jobs of these projects, or null if no index covers all of them.
+ * @param patterns the projects, written as in a grant
+ */
 function inProjects(patterns: readonly string[], withTerms: (finalJobs: IdSet) => IdSet | null): IdSet | null {
   if (patterns.length > PROJECTS_MAX) return null;
   const named: IdSet[] = [];

@@ -22,11 +22,11 @@ export const TERMS = {
   defaultQueue: 'default queue',
   name: (name: string): string => `name ${name}`,
   label: (name: string, value: string): string => `label ${name}=${value}`,
-  /** Takes the id of the job, or any end of it that is at least as long as its short id. */
+  /** Returns the term for the id of a job, or for any end of it that is at least as long as its short id. */
   shortId: (id: string): string => `id ${id.slice(-SHORT_ID_LENGTH)}`,
-  /** Takes the id of the runner in the same forms. */
+  /** Returns the term for the id of a runner, in the same forms. */
   runner: (id: string): string => `runner ${id.slice(-SHORT_ID_LENGTH)}`,
-  /** Takes the parts of a project's name, and stands for all projects below it. */
+  /** Returns the term for all projects below the one whose name has these parts. */
   belowProject: (parts: readonly string[]): string => `below ${parts.slice(0, PROJECT_DEPTH).join('/')}`,
 } as const;
 

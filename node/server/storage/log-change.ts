@@ -19,9 +19,9 @@ import type { LogPlan } from './log-plan.ts';
 export interface Log {
   readonly head: Head;
   readonly snapshot: SnapshotMeta | null;
-  /** In order; the first holds `head.first`. */
+  /** The blocks in order. The first holds `head.first`. */
   readonly blocks: Block[];
-  /** Where the log holds configurations. */
+  /** The indexes at which the log holds configurations. */
   readonly configurations: readonly Index[];
 }
 
@@ -30,7 +30,7 @@ export type Operation =
   | { readonly type: 'del'; readonly key: Uint8Array };
 
 export interface LogChange {
-  /** One batch. */
+  /** The operations, which are written as one batch. */
   readonly operations: readonly Operation[];
   readonly head: Head;
   readonly snapshot: SnapshotMeta | null;
@@ -110,7 +110,10 @@ function isNothing({ head, snapshot }: Log, plan: LogPlan): boolean {
   );
 }
 
-/** `cut` is the block that contains the truncation point. It is written again with the same key. */
+/**
+ * Returns how many leading blocks stay, and as `cut` the block that contains the truncation point. That block is
+ * written again with the same key.
+ */
 function divide({ blocks, head }: Log, plan: LogPlan): { staying: number; cut: Block | null } {
   if (plan.durable === 'dropped') return { staying: 0, cut: null };
   if (plan.kept >= head.last) return { staying: blocks.length, cut: null };
@@ -119,7 +122,10 @@ function divide({ blocks, head }: Log, plan: LogPlan): { staying: number; cut: B
   return { staying, cut: next !== undefined && next.first <= plan.kept ? next : null };
 }
 
-/** Blocks after `kept` must be deleted in the same batch. Blocks of a replaced log before its new start need not. */
+/**
+ * Returns the deletions of the blocks after `kept`, which must be in the same batch. The blocks of a replaced log
+ * before its new start can be purged later.
+ */
 function removedBlocks({ blocks }: Log, plan: LogPlan, staying: number): readonly Operation[] {
   const removed: Operation[] = [];
   for (let at = staying; at < blocks.length; at++) {

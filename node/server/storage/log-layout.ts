@@ -19,7 +19,7 @@ export function configurationKey(index: Index): Uint8Array {
   return indexKey(0x63, index);
 }
 
-/** Sorts after every key of a block. */
+/** A key that sorts after every key of a block. */
 export const BLOCKS_END = Uint8Array.of(0x66);
 export const CONFIGURATIONS_START = Uint8Array.of(0x63);
 export const CONFIGURATIONS_END = Uint8Array.of(0x64);
@@ -39,7 +39,7 @@ function indexKey(letter: number, index: Index): Uint8Array {
   return key;
 }
 
-/** Written in every batch. The blocks must match it. */
+/** The record that describes the whole log. It is written in every batch, and the blocks must match it. */
 export interface Head {
   readonly term: number;
   readonly vote: NodeId | null;
@@ -49,6 +49,7 @@ export interface Head {
   readonly last: Index;
   /** The key of the block that contains `first`. Older blocks may still exist until they are removed. */
   readonly firstBlock: Index;
+  /** The key of the oldest block that may still be on disk. */
   readonly purgeFrom: Index;
   /** The sequence of the block that contains `last`, or 0 for none. `nextSequence` is for the next block. */
   readonly lastSequence: number;

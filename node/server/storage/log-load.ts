@@ -19,6 +19,7 @@ import {
 } from './log-layout.ts';
 import type { Ballot } from './vote-file.ts';
 
+/** The entries and size of one block of the log on disk. */
 export interface Block {
   readonly first: Index;
   readonly last: Index;
@@ -40,8 +41,9 @@ const READ_ROWS = 256;
 const READ_BYTES = 1024 * 1024;
 
 /**
- * Reads the whole log and checks, as far as possible, that it is what was last synced. LevelDB skips damaged records
- * without an error. @throws Fault `corrupt`
+ * Reads the whole log and checks, as far as possible, that it is what was last synced. The checks are needed because
+ * LevelDB skips damaged records without an error.
+ * @throws Fault `corrupt`
  */
 export async function loadLog(database: Database<Uint8Array>, ballot: Ballot | null): Promise<LoadedLog> {
   const stored = await database.get(HEAD_KEY);
@@ -61,7 +63,10 @@ async function freshLog(database: Database<Uint8Array>, ballot: Ballot | null): 
   return { head: EMPTY_HEAD, snapshot: null, entries: [], blocks: [], configurations: [], unpurged: [] };
 }
 
-/** The file is written after the database, so it may be older by one write, but never newer. */
+/**
+ * Checks the head against the vote file. That file is written after the database, so it may be older by one write, but
+ * never newer.
+ */
 function checkBallot(head: Head, ballot: Ballot | null): void {
   if (ballot === null) return damaged('its vote file is missing');
   if (ballot.term > head.term) damaged(`it ends in term ${head.term}, but this node has seen term ${ballot.term}`);

@@ -17,7 +17,7 @@ export interface LogState {
 /** Several writes combined into one change of the log on disk. */
 export interface LogPlan {
   readonly hardState: HardState;
-  /** The same object as before if it is unchanged. */
+  /** The snapshot before the log. It is the same object as before if it is unchanged. */
   readonly snapshot: SnapshotMeta | null;
   readonly first: Index;
   /** Entries on disk up to this index are kept; the others are dropped. Less than `first` if none is kept. */

@@ -8,7 +8,7 @@ import { blockKey } from './log-layout.ts';
  */
 export interface Purge {
   remove(blocks: readonly PurgedBlock[]): void;
-  /** The first index of the oldest block that may still be on disk, null for none. */
+  /** Returns the first index of the oldest block that may still be on disk, or null if there is none. */
   oldest(): Index | null;
   /** Stops after the current step. */
   stop(): Promise<void>;

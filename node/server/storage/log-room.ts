@@ -17,7 +17,7 @@ const AMPLE: DiskShare = { part: 0.05, bytes: 512 * MIB };
 /** A job that fills the disk is ended, and its files are removed, within this time. */
 const WAIT_MS = 5_000;
 const POLL_MS = 20;
-/** Also the delay after a start, so that short-lived nodes do not write a reserve. */
+/** How often the reserve is checked. It is also the delay after a start, so that short-lived nodes do not write one. */
 const RESERVE_EVERY_MS = 30_000;
 
 /** Resolves when a write to the log or the state may begin. */
@@ -28,7 +28,10 @@ export const ANY_ROOM: EnsureRoom = async () => {};
 export interface LogRoomDependencies {
   readonly logger: Logger;
   readonly warnings: Pick<NodeWarnings, 'set'>;
-  /** @throws a system error, for example when the folder does not exist yet */
+  /**
+   * Returns the total and free space of the disk.
+   * @throws a system error, for example when the folder does not exist yet
+   */
   readonly room: () => Room;
 }
 
@@ -39,14 +42,14 @@ export interface LogRoomOptions {
 
 /**
  * Keeps disk space for the log and the state, because a node exits when it cannot write them. A file in the data folder
- * reserves it. Only when the disk stays full, although jobs that fill it are ended, is the file removed.
+ * reserves the space. The file is removed only when the disk stays full although the jobs that fill it are ended.
  */
 export class LogRoom {
   readonly #dependencies: LogRoomDependencies;
   readonly #path: string;
   readonly #waitMs: number;
   #waiting: Promise<void> | null = null;
-  /** Whether waiting did not help. Then writes are tried without it until there is room again. */
+  /** Whether waiting did not help. Writes are then tried without waiting until there is room again. */
   #gaveUp = false;
   #timer: NodeJS.Timeout | null = null;
   #making: Promise<void> | null = null;
@@ -57,7 +60,10 @@ export class LogRoom {
     this.#waitMs = waitMs;
   }
 
-  /** Called before the data folder is opened, which needs space too. @param removeUnneeded frees what it can */
+  /**
+   * Makes room before the data folder is opened, which needs space too.
+   * @param removeUnneeded frees what it can
+   */
   async prepareStart(removeUnneeded: () => Promise<void>): Promise<void> {
     if (!this.#isBelow(NEEDED)) return;
     await removeUnneeded();
@@ -96,7 +102,7 @@ export class LogRoom {
       if (this.#isBelow(AMPLE)) return warn('too little is free');
       const file = await open(this.#path, 'w', 0o600);
       try {
-        // Random, because some file systems store no blocks for zeros.
+        // The bytes are random, because some file systems store no blocks for zeros.
         const chunk = randomBytes(Math.min(bytes, MIB));
         for (let at = 0; at < bytes; at += chunk.length) await file.write(chunk, 0, Math.min(chunk.length, bytes - at));
       } finally {
@@ -105,6 +111,7 @@ export class LogRoom {
       warnings.set('noLogReserve', null);
     } catch (error) {
       warn(errorCode(error) ?? String(error));
+      // The warning already reports the failure, and the next try rewrites an incomplete file.
       await rm(this.#path, { force: true }).catch(() => {});
     }
   }

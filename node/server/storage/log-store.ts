@@ -20,7 +20,7 @@ import { type VoteFile, voteFileAt } from './vote-file.ts';
 export interface LogStoreOptions {
   /** Waiting writes are combined into one batch up to this many bytes of entries. */
   readonly groupBytes: number;
-  /** `existing`: the log must exist; if it does not, it was lost. */
+  /** With `existing`, the log must exist, and a missing one counts as lost. */
   readonly expected: 'any' | 'existing';
   readonly ensureRoom: EnsureRoom;
 }
@@ -64,8 +64,8 @@ export async function openLogStore(folder: string, options: Partial<LogStoreOpti
 }
 
 /**
- * A log whose last records are damaged looks as if a crash had interrupted their write. Only durable entries are applied,
- * so the state shows that they did exist.
+ * Checks that the log has every entry that the state has applied. A log whose last records are damaged looks as if a
+ * crash had interrupted their write. Only durable entries are applied, so the state shows that they did exist.
  * @throws Fault `corrupt`
  */
 export function expectAppliedEntries({ loaded }: LogStore, { applied }: Pick<StateStore, 'applied'>): void {
@@ -88,7 +88,7 @@ export interface LogStoreDependencies {
 
 type SyncListener = Parameters<LogStore['onSync']>[0];
 
-/** A store over an open database; `openLogStore` is what a node uses. */
+/** Creates a store over an open database. A node uses `openLogStore` instead. */
 export function createLogStore(
   { database, voteFile, log: loaded }: LogStoreDependencies,
   options: Pick<LogStoreOptions, 'groupBytes'> & Partial<Pick<LogStoreOptions, 'ensureRoom'>>,
@@ -104,7 +104,7 @@ export function createLogStore(
   /** Why the store accepts no more writes, or null while it does. */
   let ended: Error | null = null;
 
-  function ask(write: LogWrite): Promise<void> {
+  function enqueue(write: LogWrite): Promise<void> {
     return ended === null ? batcher.add(write) : Promise.reject(ended);
   }
 
@@ -139,7 +139,8 @@ export function createLogStore(
   }
 
   /**
-   * After a failed sync the content of the disk is unknown. Only a restart, which reads the disk again, may continue.
+   * Refuses all further writes. After a failed sync the content of the disk is unknown, so only a restart, which reads
+   * the disk again, may continue.
    */
   function fail(error: unknown): Error {
     const failure = error instanceof AssertionError ? error : storageError(error, 'writing the log');
@@ -155,8 +156,8 @@ export function createLogStore(
     forgetEntries() {
       entries = [];
     },
-    persist: (request: PersistRequest) => ask({ kind: 'persist', request }),
-    compact: (meta: SnapshotMeta) => ask({ kind: 'compact', meta }),
+    persist: (request: PersistRequest) => enqueue({ kind: 'persist', request }),
+    compact: (meta: SnapshotMeta) => enqueue({ kind: 'compact', meta }),
     onSync(listener) {
       listeners.push(listener);
     },

@@ -5,19 +5,22 @@ import { readIfPresent } from '../../platform/fs/files.ts';
 import { parseWithChecksum } from '../../platform/fs/json-checksum.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 
-/** Small files in a data folder, which the command line reads too while the node runs. */
+/** The file with the `NodeFile`. Like the other small files here, the command line reads it while the node runs. */
 export const NODE_FILE = 'node.json';
 /** The settings of the last start, in the format of a configuration file. */
 export const SETTINGS_FILE = 'settings.json';
-/** The settings that those replaced, in the same format. */
+/** The settings that those of the last start replaced, in the same format. */
 export const PREVIOUS_SETTINGS_FILE = 'previous-settings.json';
 
 /**
- * Readable by their owner only. `cluster.key`: the pre-shared key of the cluster's network; `other-keys.json`: its
- * other keys, after a rotation or a restore; `introduction.json`: the
- * members that accepted this node; `removed.json`: this node was removed from its cluster permanently;
- * `wrong-state.json`: its state differs from that of the majority; `copied.json`: a member has refused this folder as
- * a copy; `rejoin.json`: how it joins again at its next start.
+ * The files in a data folder that only their owner may read.
+ * - `cluster.key`: the pre-shared key of the cluster's network.
+ * - `other-keys.json`: the cluster's other keys, after a rotation or a restore.
+ * - `introduction.json`: the members that accepted this node.
+ * - `removed.json`: this node was removed from its cluster permanently.
+ * - `wrong-state.json`: this node's state differs from that of the majority.
+ * - `copied.json`: a member has refused this folder as a copy.
+ * - `rejoin.json`: how this node joins again at its next start.
  */
 export type SecretName =
   | 'node.key'
@@ -33,7 +36,7 @@ export type SecretName =
   | typeof SETTINGS_FILE
   | typeof PREVIOUS_SETTINGS_FILE;
 
-/** Rewritten at each start as `node.json` in the data folder. */
+/** The addresses and process ids of a node, which it writes to `node.json` in its data folder at each start. */
 export interface NodeFile {
   readonly nodeId: string;
   readonly http: string;
@@ -50,7 +53,10 @@ const nodeFileSchema = z.object({
   pids: z.object({ node: z.int(), runner: z.int().nullable() }),
 });
 
-/** Null when there is none. @throws Fault `corrupt`, `diskFailed` */
+/**
+ * Reads `node.json`, or returns null when there is none.
+ * @throws Fault `corrupt`, `diskFailed`
+ */
 export async function readNodeFile(folder: string): Promise<NodeFile | null> {
   const path = join(folder, NODE_FILE);
   const text = await read(path);
@@ -62,7 +68,10 @@ export async function readNodeFile(folder: string): Promise<NodeFile | null> {
   }
 }
 
-/** Null when there is none. @throws Fault `diskFailed` */
+/**
+ * Reads a private file of a data folder, or returns null when there is none.
+ * @throws Fault `diskFailed`
+ */
 export async function readSecret(folder: string, name: SecretName): Promise<string | null> {
   return read(join(folder, name));
 }

@@ -18,7 +18,8 @@ export interface LogStore {
   forgetEntries(): void;
   /**
    * Makes a request durable. Calls made during a sync share the next one, and complete in order. `request.snapshot`
-   * replaces the log. @throws Fault `diskFull`, `diskFailed`: the store then accepts no more writes
+   * replaces the log.
+   * @throws Fault `diskFull`, `diskFailed`, after which the store accepts no more writes
    */
   persist(request: PersistRequest): Promise<void>;
   /** Deletes entries up to `meta.index`. The caller must have made the state durable up to that index. */
@@ -34,31 +35,32 @@ export type JobsAmong =
   | { readonly by: 'group'; readonly value: GroupId }
   | { readonly by: 'parent' | 'awaitedBy'; readonly value: JobId }
   | { readonly by: 'schedule'; readonly value: string }
-  /** By the label `invocation`, which the actions of a build have. */
+  /** The value of the label `invocation`, which the actions of a build have. */
   | { readonly by: 'invocation'; readonly value: string }
   /** Any project or queue except the default one. */
   | { readonly by: 'project' | 'queue'; readonly value: string };
 
 export interface JobSearch {
   readonly filter: JobFilter;
-  /** Limits the search to these projects, which are written as in a grant. Absent: all. */
+  /** The projects to search, written as in a grant. If this is absent, all are searched. */
   readonly projects?: readonly string[];
   /** The live jobs in memory. They are newer than the stored ones, and need not be decoded. */
   readonly live: ReadonlyMap<JobId, Job>;
 }
 
+/** A job that a search has visited, and that may match it. */
 export interface Candidate {
   readonly id: JobId;
-  /** Null: the search has excluded the job without decoding it. */
+  /** The job, or null if the search has excluded it without decoding it. */
   readonly job: Job | null;
 }
 
 /** The index data of a final job, which is known without reading the job. */
 export interface KeptJob {
   readonly id: JobId;
-  /** The log index of its record. */
+  /** The log index of the job's record. */
   readonly index: Index;
-  /** When its retention time ends. */
+  /** When the job's retention ends. */
   readonly until: Timestamp;
 }
 
@@ -76,11 +78,13 @@ export interface StateStore {
   /** Writes changes and the applied index in one atomic batch. Calls complete in order. */
   write(records: readonly StateRecord[], applied: Index): Promise<void>;
   get<Table extends StateTable>(table: Table, key: string): Promise<StateRecord<Table>['value']>;
-  /** Returns entries of the audit log by their keys, without those that are not there. */
+  /** Returns the entries of the audit log with these keys, with null for each one that is missing. */
   auditEntries(keys: readonly string[]): Promise<readonly (AuditEntry | null)[]>;
   /** Returns live and final jobs, newest ID first, only with IDs below `before`. */
   jobs(before: string | null): AsyncIterable<Job>;
-  /** Like `jobs`, but only jobs with this property. The cost does not depend on the number of other jobs. */
+  /**
+   * Returns the jobs with this property, in the order of `jobs`. The cost does not depend on the number of other jobs.
+   */
   jobsAmong(among: JobsAmong, before: string | null): AsyncIterable<Job>;
   /**
    * Returns all jobs that a search wants, in the same order, and some that the caller must filter out. Each candidate
@@ -109,7 +113,7 @@ export interface StateStore {
 
 /** A digest of a limited part of the state. It is equal on all members whose records are equal. */
 export interface StateDigest {
-  /** SHA-256 of the records of each table that were included. */
+  /** The SHA-256 of the included records of each table. */
   readonly tables: Readonly<Record<string, string>>;
   /** The first key that was not included; empty when there are no more. */
   readonly next: string;
@@ -119,13 +123,16 @@ export interface StateDigest {
  * Receives snapshots. They are written next to the live state, verified, made durable and then activated by one rename.
  */
 export interface SnapshotInbox {
-  /** @throws Fault `corrupt` when the checksum or the framing is wrong, `diskFull` */
+  /**
+   * Stores a snapshot next to the live state.
+   * @throws Fault `corrupt` when the checksum or the framing is wrong, `diskFull`
+   */
   receive(chunks: AsyncIterable<Uint8Array>): Promise<ReceivedSnapshot>;
 }
 
 export interface ReceivedSnapshot {
   readonly applied: Index;
-  /** Replaces the state on disk; the given store must be closed. Returns the new one. */
+  /** Replaces the state on disk, and returns a store for the new one. The previous store must be closed first. */
   install(): Promise<StateStore>;
   discard(): Promise<void>;
 }

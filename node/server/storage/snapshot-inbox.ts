@@ -90,7 +90,7 @@ async function writeState(folder: string, chunks: AsyncIterable<Uint8Array>): Pr
 }
 
 async function writeRows(database: StateDatabase, rows: readonly Row[]): Promise<void> {
-  // Throws if a table is unknown.
+  // `tableOf` throws if a table is unknown.
   for (const [key] of rows) tableOf(key);
   const records = rows.map(([key, value]) => ({ key, value }));
   await database.batch([...records, ...indexRowsOfAll(rows)].map((row) => ({ type: 'put', ...row })));

@@ -59,7 +59,10 @@ const OWN_VALUES = { gte: '!', lt: '#' } as const;
 
 const appliedSchema = z.int().nonnegative();
 
-/** Verifies the tables that the start reads, and in a small state all others. @throws Fault `corrupt` */
+/**
+ * Verifies the tables that the start reads, and in a small state all others.
+ * @throws Fault `corrupt`
+ */
 export async function checkStateDatabase(folder: string): Promise<void> {
   await checkBeforeOpening(folder, { ranges: [OWN_VALUES, ...LIVE_RECORDS], bytes: OPENING_BYTES });
 }
@@ -76,7 +79,10 @@ export async function openStateDatabase(folder: string): Promise<StateDatabase> 
 
 export const encodeApplied: (applied: Index) => Uint8Array = seal;
 
-/** @throws Fault `corrupt`, Rejection `wrongVersion` */
+/**
+ * Returns the applied index of a database, or 0 for a new one.
+ * @throws Fault `corrupt`, Rejection `wrongVersion`
+ */
 export async function readApplied(database: StateDatabase, snapshot?: Snapshot): Promise<Index> {
   const stored = await database.get(APPLIED_KEY, snapshot === undefined ? {} : { snapshot });
   return stored === undefined ? 0 : unseal(stored, appliedSchema, 'the applied index');
@@ -124,7 +130,7 @@ export async function* readCompared(database: StateDatabase, from: string, snaps
   }
 }
 
-/** Returns the same rows in batches. The next batch is read while the current one is processed. */
+/** Yields the rows of a range in batches. The next batch is read while the current one is processed. */
 export async function* readParts(
   database: StateDatabase,
   range: Pick<RowRange, 'gte' | 'lt'>,
@@ -145,6 +151,7 @@ export async function* readParts(
       yield rows;
     }
   } finally {
+    // The last read must end before the iterator is closed. Its error was already thrown, or nobody wants its rows.
     await next.catch(() => undefined);
     await iterator.close();
   }

@@ -9,7 +9,7 @@ const DIGEST_CHARACTERS = 32 * 1024 * 1024;
 /** Records are hashed in steps of this size. Between two of them, the caller may let the event loop run. */
 const STEP_CHARACTERS = 64 * 1024;
 
-/** What completes records that earlier versions wrote. */
+/** The function of each table that completes records which earlier versions wrote. */
 const UPGRADES = new Map<StateTable, ((stored: never) => unknown) | undefined>(
   Object.values(new Tables()).map(({ name, options }) => [name, options.upgrade]),
 );

@@ -17,7 +17,10 @@ const NEXT = 'state.next';
 const FIRST = 'state-1';
 const NAME = /^state-([1-9][0-9]{0,14})$/;
 
-/** Returns the name of the live state folder, which exists. @throws Fault `corrupt` when it is lost */
+/**
+ * Returns the name of the live state folder, which exists.
+ * @throws Fault `corrupt` when the folder is lost
+ */
 export async function findLiveState(parent: string): Promise<string> {
   await mkdir(parent, { recursive: true, mode: 0o700 });
   const pointer = (await readIfPresent(join(parent, POINTER)))?.toString().trim() ?? null;

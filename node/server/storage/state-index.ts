@@ -10,8 +10,8 @@ import { seal, unseal } from './sealed.ts';
 import { FINAL_JOB_PREFIX, INDEX_ROWS, INDEX_VERSION_KEY, TABLE_PREFIXES, tableOf } from './state-keys.ts';
 
 /**
- * Index rows, by which jobs with a property are found without reading all jobs. They are derived from the jobs and written
- * and deleted in the same batch. Snapshots do not contain them. An index with another version is rebuilt.
+ * Index rows, by which jobs with a property are found without reading all jobs. They are derived from the jobs and
+ * written and deleted in the same batch. Snapshots do not contain them. An index with another version is rebuilt.
  *
  *     #e · end of its retention, milliseconds in 16 digits · job id → index of its record         final jobs
  *     #s · state · NUL · job id                                                                   final jobs
@@ -26,7 +26,9 @@ import { FINAL_JOB_PREFIX, INDEX_ROWS, INDEX_VERSION_KEY, TABLE_PREFIXES, tableO
  * Earlier versions keep these rows too. Further properties, such as the default project, are in job-terms.ts.
  */
 const INDEX_VERSION = 4;
-/** It has the same rows, but those of jobs that were retried and became final again can be missing. */
+/**
+ * An earlier version with the same rows, but without some of those of jobs that were retried and became final again.
+ */
 const VERSION_WITH_GAPS = 3;
 const KEPT_UNTIL = '#e';
 const INDEX_PREFIXES: Readonly<Record<JobsAmong['by'], string>> = {
@@ -40,11 +42,11 @@ const INDEX_PREFIXES: Readonly<Record<JobsAmong['by'], string>> = {
   invocation: '#i',
 };
 const NOTHING = new Uint8Array(0);
-/** Sorts after every ID. */
+/** A string that sorts after every id. */
 const AFTER_IDS = '~';
 const TIME_DIGITS = 16;
 const JOB_ID_LENGTH = 36;
-/** Rows in one batch when the index is rebuilt. */
+/** The number of rows in one batch when the index is rebuilt. */
 const REBUILD_ROWS = 1000;
 const REVIVED = new Tables().revived;
 
@@ -84,7 +86,7 @@ export function keptAfter({ until, id }: KeptJob): { readonly gte: string; reado
   return { ...KEPT_UNTIL_ROWS, gte: `${keptUntilKey(until, id)}\0` };
 }
 
-/** @param key one of `PROJECT_ROWS` */
+/** Returns the project in a key of `PROJECT_ROWS`. */
 export function projectOfRow(key: string): string {
   return key.slice(INDEX_PREFIXES.project.length, -JOB_ID_LENGTH - 1);
 }
@@ -137,8 +139,8 @@ export async function ensureIndex(
 }
 
 /**
- * Writes the rows of all jobs that were retried and became final again. That takes much less time than reading all jobs.
- * Returns false if there may be more of these jobs than the state has records of.
+ * Writes the rows of all jobs that were retried and became final again, which takes much less time than reading all
+ * jobs. Returns false if there may be more of these jobs than the state has records of.
  */
 async function fillGaps(database: Database<string>, revivedKept: number): Promise<boolean> {
   const prefix = TABLE_PREFIXES.revived;
@@ -157,7 +159,8 @@ async function fillGaps(database: Database<string>, revivedKept: number): Promis
 }
 
 async function rebuildIndex(database: Database<string>, jobs: AsyncIterable<[string, Uint8Array]>): Promise<void> {
-  // Without its version, an earlier program that is installed again does not use an incomplete index either.
+  // The version is deleted first, so that an earlier program that is installed again does not use an incomplete index
+  // either.
   await database.del(INDEX_VERSION_KEY);
   await database.clear(INDEX_ROWS);
   let rows: [string, Uint8Array][] = [];

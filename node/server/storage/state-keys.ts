@@ -35,14 +35,14 @@ export const LIVE_RECORDS = [
   { gte: '{' },
 ] as const;
 /**
- * Records that are equal on all members at the same log index. Log locations are not: whether one is kept for a job that
- * was purged and then retried depends on which changes are written together.
+ * The records that are equal on all members at the same log index. Log locations are excluded: whether one is kept for
+ * a job that was purged and then retried depends on which changes are written together.
  */
 export const COMPARED_RECORDS = [
   { gte: 'a', lt: TABLE_PREFIXES.log },
   { gte: FINAL_JOB_PREFIX, lt: '~' },
 ] as const;
-/** Of live and final jobs. */
+/** The records of live and final jobs. */
 export const JOB_RECORDS = [
   { gte: FINAL_JOB_PREFIX, lt: 'g' },
   { gte: TABLE_PREFIXES.job, lt: 'k' },
@@ -53,19 +53,25 @@ export const EMPTY_RANGE = { start: '~', end: '~~' } as const;
 const TABLES = new Map(Object.entries(TABLE_PREFIXES).map(([table, prefix]) => [prefix, table as StateTable]));
 TABLES.set(FINAL_JOB_PREFIX, 'job');
 
-/** The key of a record in the database. For a job it is the one that it has until it is final. */
+/** Returns the key of a record in the database. For a job, this is the key that it has until it is final. */
 export function databaseKey(table: StateTable, key: string): string {
   return TABLE_PREFIXES[table] + key;
 }
 
-/** @throws Fault `corrupt` if this program does not know the table */
+/**
+ * Returns the table of a key in the database.
+ * @throws Fault `corrupt` if this program does not know the table
+ */
 export function tableOf(key: string): StateTable {
   const table = TABLES.get(prefixOf(key));
   if (table !== undefined) return table;
   throw new Fault('corrupt', `the state contains a key of an unknown table: ${JSON.stringify(key)}`);
 }
 
-/** @throws as `tableOf` and `decodeRecord` */
+/**
+ * Decodes a row of the database.
+ * @throws as `tableOf` and `decodeRecord`
+ */
 export function recordOf([key, value]: readonly [string, Uint8Array]): StateRecord {
   const table = tableOf(key);
   return { table, key: key.slice(prefixOf(key).length), value: decodeRecord(table, value) } as StateRecord;
@@ -75,6 +81,7 @@ function prefixOf(key: string): string {
   return key.startsWith('{') ? key.slice(0, key.indexOf('}') + 1) : key.charAt(0);
 }
 
+/** Where a record is stored in the database. */
 export interface Place {
   readonly key: string;
   /** The key under which an older version of the record may exist and must be deleted. */

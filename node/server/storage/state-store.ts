@@ -38,9 +38,12 @@ import { ensureIndex, KEPT_UNTIL_ROWS, keptJobOf, keptAfter, PROJECT_ROWS, proje
 import { ALL_RECORDS, APPLIED_KEY, databaseKey, FINAL_JOB_PREFIX, LIVE_RECORDS, recordOf } from './state-keys.ts';
 import { TermIndex } from './term-index.ts';
 
-/** Records encoded at a time, limited so that the event loop is not blocked for long. */
+/** The most records that are encoded at a time, so that the event loop is not blocked for long. */
 const GROUP_RECORDS = 2048;
-/** Entries of one group. A member that catches up would otherwise wait for the timer at each `unwrittenEntries`. */
+/**
+ * The number of entries after which a group is written. A member that catches up would otherwise wait for the timer at
+ * each `unwrittenEntries`.
+ */
 const GROUP_ENTRIES = 1024;
 /**
  * How long changes are collected before they are written. Records of jobs change several times in a short time, and
@@ -48,10 +51,10 @@ const GROUP_ENTRIES = 1024;
  */
 const GATHER_MS = 50;
 
-/** Pause between two steps of a digest. Each takes a few milliseconds. */
+/** The pause between two steps of a digest, each of which takes a few milliseconds. */
 const DIGEST_PAUSE_MS = 20;
 
-/** Rows of the first read of the index. */
+/** The number of rows in the first read of the index. */
 const FIRST_STEP = 16;
 
 const CLUSTER_KEY = databaseKey('cluster', 'cluster');
@@ -114,16 +117,16 @@ interface StateStoreDependencies {
 }
 
 /** Changes that are written together. */
-interface Group {
+interface WriteGroup {
   /** The last value of each record, by its key in the database. */
   readonly records: Map<string, StateRecord>;
-  /** The applied index before its first change. */
+  /** The applied index before the group's first change. */
   readonly after: Index;
   applied: Index;
-  /** It is written as soon as the groups before it are. */
+  /** Whether the group is written as soon as the groups before it are. */
   isDue: boolean;
   readonly written: PromiseWithResolvers<void>;
-  /** Called before a later group is written. */
+  /** Called when the group has been written, before any later group is. */
   onWritten?: () => void;
 }
 
@@ -132,11 +135,11 @@ function createStateStore(
   opened: { readonly applied: Index; readonly format: RecordFormat },
 ): StateStore {
   let { applied, format } = opened;
-  let asked = applied;
+  let requestedIndex = applied;
   /** The groups that are not in the database yet, oldest first. */
-  const unwritten: Group[] = [];
-  /** The last of them, while changes are added to it. */
-  let gathering: Group | null = null;
+  const unwritten: WriteGroup[] = [];
+  /** The last unwritten group, while changes are added to it. */
+  let gathering: WriteGroup | null = null;
   let timer: NodeJS.Timeout | undefined;
   let writing: Promise<void> | null = null;
   let ended: Error | null = null;
@@ -147,10 +150,10 @@ function createStateStore(
 
   function write(records: readonly StateRecord[], index: Index): Promise<void> {
     if (ended !== null) return Promise.reject(ended);
-    assert(index >= asked, 'the applied index never decreases');
+    assert(index >= requestedIndex, 'the applied index never decreases');
     if ((gathering?.records.size ?? 0) + records.length > GROUP_RECORDS) closeGroup();
     const group = gather();
-    asked = index;
+    requestedIndex = index;
     group.applied = index;
     for (const record of records) group.records.set(databaseKey(record.table, record.key), record);
     if (group.records.size >= GROUP_RECORDS) closeGroup();
@@ -169,15 +172,24 @@ function createStateStore(
     return await frozen.promise;
   }
 
-  function gather(): Group {
+  function gather(): WriteGroup {
     if (gathering !== null) return gathering;
-    gathering = { records: new Map(), after: asked, applied: asked, isDue: false, written: Promise.withResolvers() };
+    gathering = {
+      records: new Map(),
+      after: requestedIndex,
+      applied: requestedIndex,
+      isDue: false,
+      written: Promise.withResolvers(),
+    };
     unwritten.push(gathering);
     timer = setTimeout(writeSoon, GATHER_MS);
     return gathering;
   }
 
-  /** The group gathers until its write begins, so a slow database gets larger groups instead of more of them. */
+  /**
+   * Makes the gathering group due. It keeps gathering until its write begins, so a slow database gets larger groups
+   * instead of more of them.
+   */
   function writeSoon(): void {
     if (gathering === null) return;
     clearTimeout(timer);
@@ -202,7 +214,7 @@ function createStateStore(
     writing = null;
   }
 
-  async function writeGroup(group: Group): Promise<void> {
+  async function writeGroup(group: WriteGroup): Promise<void> {
     const former = await readFormer(database, group.records.values());
     const cluster = group.records.get(CLUSTER_KEY);
     if (cluster?.table === 'cluster') format = formatFor(cluster.value);
@@ -232,7 +244,7 @@ function createStateStore(
     return failure;
   }
 
-  /** The newest value of a record that is not in the database yet. */
+  /** Returns the newest value of a record that is not in the database yet. */
   function unwrittenRecord(key: string): StateRecord | undefined {
     return unwritten.findLast(({ records }) => records.has(key))?.records.get(key);
   }
@@ -249,7 +261,10 @@ function createStateStore(
     if (ended !== null) throw ended;
   }
 
-  /** The receiver of a dump accepts nothing before its end, which is held back until all tables are verified. */
+  /**
+   * Yields the rows of a dump, and holds back its end until all tables are verified. The receiver accepts nothing
+   * before that end.
+   */
   async function* verifiedRows(snapshot: Snapshot): AsyncGenerator<Row> {
     const verified = watch.checkAll();
     // The check may fail before anyone awaits it.

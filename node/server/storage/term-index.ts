@@ -15,14 +15,14 @@ const PROGRESS_KEY = '#!terms';
 const [FINAL_JOBS] = JOB_RECORDS;
 const NOTHING = new Uint8Array(0);
 
-/** A step of the build reads at most this much, and delays other writes for a few milliseconds. */
+/** The most that one step of the build reads. A step delays other writes for a few milliseconds. */
 const STEP_JOBS = 128;
 const STEP_TERMS = 1024;
 const STEP_BYTES = 256 * 1024;
 /** The pause after a step as a multiple of its duration. */
 const PAUSE_FACTOR = 2;
 
-/** `from` is the first key that the phase has not handled. */
+/** The progress of the build. `from` is the first key that the phase has not handled. */
 const progressSchema = z.discriminatedUnion('phase', [
   z.object({ phase: z.literal('removing'), from: z.string() }),
   z.object({ phase: z.literal('adding'), from: z.string() }),
@@ -126,11 +126,12 @@ async function readProgress(database: StateDatabase): Promise<Progress> {
   return { phase: 'complete' };
 }
 
-/** A value that cannot be read counts as missing, because the index can be built again. */
+/** Decodes the stored progress, or returns null if it is missing or unreadable. */
 function tryUnseal(stored: Uint8Array | undefined): z.output<typeof storedSchema> | null {
   try {
     return stored === undefined ? null : unseal(stored, storedSchema, 'the progress of the index');
   } catch {
+    // An unreadable value counts as missing, because the index can be built again.
     return null;
   }
 }
