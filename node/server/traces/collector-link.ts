@@ -6,7 +6,9 @@ import { encodeJson, encodeProtobuf, rejectedInJson, rejectedInProtobuf, retryDe
 import type { Attributes, Span } from './span.ts';
 import type { Collector } from './trace-settings.ts';
 
-/** A problem never quotes the collector, which may repeat the credentials that it got. */
+/**
+ * The result of sending spans. A `problem` never quotes the collector, which may repeat the credentials that it got.
+ */
 export type Delivery =
   | { readonly kind: 'accepted'; readonly rejected: number }
   | { readonly kind: 'refused'; readonly problem: string }
@@ -19,7 +21,7 @@ export interface CollectorLink {
 }
 
 const RESPONSE_BYTES_MAX = 64 * 1024;
-/** As the OTLP specification lists them. */
+/** The statuses after which a request is retried, as the OTLP specification lists them. */
 const RETRIED_HTTP: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 const RETRIED_GRPC = /^(CANCELLED|DEADLINE_EXCEEDED|ABORTED|OUT_OF_RANGE|UNAVAILABLE|DATA_LOSS)$/;
 const GRPC_METHOD = '/opentelemetry.proto.collector.trace.v1.TraceService/Export';
@@ -45,6 +47,7 @@ function httpLink(collector: Collector, resource: Attributes): CollectorLink {
       try {
         const answer = await client.send(url, { method: 'POST', headers, body, signal });
         if (answer.status < 300) {
+          // A body that cannot be read is reported as an answer that is not from a collector.
           const response = await answer.bytes(RESPONSE_BYTES_MAX).catch(() => null);
           const isJsonResponse = answer.headers['content-type']?.includes('json') ?? isJson;
           return accepted(url, response && (isJsonResponse ? rejectedInJson : rejectedInProtobuf)(response));

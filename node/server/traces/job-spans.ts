@@ -4,17 +4,17 @@ import type { SpanContext } from '../../../src/jobs/traceparent.ts';
 import type { Attributes, Span } from './span.ts';
 import { type AttemptPart, type JobContext, partSpanId } from './trace-ids.ts';
 
-/** What the record of a job does not keep. A member knows it if it was running then. */
+/** What a member has seen of a job that its record does not keep. The member knows it only if it was running then. */
 export interface Seen {
-  /** When a client retried it. */
+  /** When a client retried the job. */
   readonly retriedAt?: Timestamp;
-  /** When the attempt before it on its runner ended, for which it had waited there. */
+  /** When the attempt ended for which the job had waited at its runner. */
   readonly roomAt?: Timestamp;
-  /** How many attempts had ended when it was last assigned to wait at a runner. */
+  /** How many attempts had ended when the job was last assigned to wait at a runner. */
   readonly attemptsBefore?: number;
 }
 
-/** The span from the submission to the final state. It has neither the command nor the environment. */
+/** Returns the span from a job's submission to its final state. It contains neither the command nor the environment. */
 export function jobSpan(job: FinalJob, context: JobContext, seen: Seen, links: readonly SpanContext[]): Span {
   const { id, spec, plan, state, reason, past, finalAt } = job;
   const labels = Object.entries(spec.labels ?? {}).map(([name, value]) => [`quorate.label.${name}`, value] as const);
@@ -39,15 +39,15 @@ export function jobSpan(job: FinalJob, context: JobContext, seen: Seen, links: r
   };
 }
 
-/** The span of a job that became final while it waited for an attempt. */
+/** Returns the span of the last wait of a job that became final while it waited for an attempt. */
 export function lastWaitSpan(job: FinalJob, context: JobContext, seen: Seen): Span {
   const attempt = job.past.length + 1;
   return partSpan(job, context, attempt, 'waiting', [waitingSince(job, attempt, seen), job.finalAt]);
 }
 
 /**
- * The parts of an attempt, without gaps. Its start and end are by the clock of its runner, and the other times by that
- * of the cluster. If these disagree, the parts around `running` become shorter.
+ * Returns the spans of the parts of an attempt, without gaps. The attempt's start and end come from the clock of its
+ * runner, and the other times from that of the cluster. If these disagree, the parts around `running` become shorter.
  * @param now when the cluster learned of the end, which a runner reports after it has stored the outputs
  */
 export function attemptSpans(
@@ -105,7 +105,7 @@ function partSpan(
   return { traceId, spanId: partSpanId(job, attempt, name), parentSpanId, name, start, end, attributes };
 }
 
-/** Cancelling and preempting are decisions, not errors. */
+/** Returns the error of a span with this outcome. Cancelling and preempting are decisions, not errors. */
 function spanError(outcome: FinalJob['state'] | EndedAttempt['outcome'], reason: string | null): Pick<Span, 'error'> {
   const isError = outcome !== 'succeeded' && outcome !== 'cancelled' && outcome !== 'preempted';
   return isError ? { error: reason ?? outcome } : {};

@@ -13,7 +13,7 @@ export interface LayerTraces {
   wholeOf(job: Job): SpanContext | null;
   /** Returns the span that has ended with this change, or null. Every member calls it, and one exports the span. */
   changed(change: ChangeEvent): Span | null;
-  /** A snapshot has replaced the state, or the member has started. */
+  /** Called when a snapshot has replaced the state, or the member has started. */
   restored?(): void;
   /** Called regularly. Returns the spans that have ended without a change of the state. */
   review?(now: Timestamp): readonly Span[];
@@ -32,6 +32,6 @@ export interface TracesOfLayer {
 }
 
 export interface LayerWithTraces {
-  /** The spans of its work. A member loads them only if it exports traces. */
+  /** Loads the code that makes the spans of the layer's work. A member calls it only if it exports traces. */
   readonly traces?: () => Promise<TracesOfLayer>;
 }

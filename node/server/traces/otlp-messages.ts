@@ -2,7 +2,8 @@ import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Attributes, Span } from './span.ts';
 
-/** `ExportTraceServiceRequest` and its response, with the names and numbers of opentelemetry-proto 1. */
+// This file encodes `ExportTraceServiceRequest` and reads its response, with the names and numbers of
+// opentelemetry-proto 1.
 
 const SCOPE = { name: 'quorate' };
 const SPAN_KIND_INTERNAL = 1;
@@ -73,7 +74,7 @@ export function encodeProtobuf(resource: Attributes, spans: readonly Span[]): Bu
   return Buffer.from(writer.finish());
 }
 
-/** `partial_success.rejected_spans` of a response. @returns null if it is not a response */
+/** Returns `partial_success.rejected_spans` of a JSON response, or null if the bytes are not such a response. */
 export function rejectedInJson(response: Uint8Array): number | null {
   if (response.length === 0) return 0;
   try {
@@ -83,21 +84,23 @@ export function rejectedInJson(response: Uint8Array): number | null {
     const count = Number(partialSuccess?.rejectedSpans ?? 0);
     return Number.isInteger(count) && count >= 0 ? count : null;
   } catch {
+    // The body is not a JSON object, so it is not from a collector.
     return null;
   }
 }
 
-/** As `rejectedInJson`. */
+/** Returns `partial_success.rejected_spans` of a Protobuf response, or null if the bytes are not such a response. */
 export function rejectedInProtobuf(response: Uint8Array): number | null {
   try {
     const count = integerAt(bytesAt(response, 1), 1);
     return count >= 0 ? count : null;
   } catch {
+    // The body is not valid Protobuf, so it is not from a collector.
     return null;
   }
 }
 
-/** The delay of the `RetryInfo` among the details of a `google.rpc.Status`. @returns null if there is none */
+/** Returns the delay of the `RetryInfo` among the details of a `google.rpc.Status`, or null if there is none. */
 export function retryDelayMs(status: Uint8Array): number | null {
   try {
     for (const field of fieldsAt(status, 3, WireType.LengthDelimited)) {
@@ -108,6 +111,7 @@ export function retryDelayMs(status: Uint8Array): number | null {
     }
     return null;
   } catch {
+    // The details are optional, so malformed ones count as absent.
     return null;
   }
 }
@@ -122,7 +126,7 @@ function integerAt(message: Uint8Array, number: number): number {
   return Number(field?.int64() ?? 0);
 }
 
-/** The caller must read each value before it continues. */
+/** Yields the reader at each field with this number and type. The caller must read each value before it continues. */
 function* fieldsAt(message: Uint8Array, wanted: number, wantedType: WireType): Generator<BinaryReader, void> {
   const reader = new BinaryReader(message);
   while (reader.pos < reader.len) {
@@ -133,7 +137,10 @@ function* fieldsAt(message: Uint8Array, wanted: number, wantedType: WireType): G
   }
 }
 
-/** Workers report some of these values, and one that a collector cannot read would cost the whole batch. */
+/**
+ * Returns the attributes as well-formed strings and safe integers. Workers report some of these values, and one that a
+ * collector cannot read would cost the whole batch.
+ */
 function valuesOf(attributes: Attributes): readonly (readonly [string, string | number])[] {
   return Object.entries(attributes).flatMap<readonly [string, string | number]>(([key, value]) => {
     if (typeof value === 'string') return [[key, value.toWellFormed()]];
@@ -141,7 +148,7 @@ function valuesOf(attributes: Attributes): readonly (readonly [string, string | 
   });
 }
 
-/** The two times may be from different clocks. */
+/** Returns the start of a span, but no later than its end, because the two times may be from different clocks. */
 function startOf({ start, end }: Span): bigint {
   return nanosOf(Math.min(start, end));
 }

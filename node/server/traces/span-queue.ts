@@ -8,7 +8,10 @@ import type { CollectorLink, Delivery } from './collector-link.ts';
 import type { Span } from './span.ts';
 import type { Batching } from './trace-settings.ts';
 
-/** Of names and attributes. A batch stays below the 4 MiB that collectors accept by default. */
+/**
+ * The most characters of names and attributes in a batch and in the queue. A batch stays below the 4 MiB that
+ * collectors accept by default.
+ */
 export const CHARACTERS_MAX = { batch: 512 * 1024, queue: 32 * 1024 * 1024 } as const;
 const RETRY = { minMs: 1000, maxMs: 30_000 } as const;
 /** The longest pause that a collector can ask for, so that one wrong answer does not end the export. */
@@ -33,14 +36,14 @@ export class SpanQueue {
   readonly #link: CollectorLink;
   readonly #batching: Batching;
   readonly #counter: Counter<'result'>;
-  /** With those that are being sent. */
+  /** The queued spans, including those that are being sent. */
   readonly #spans: { readonly span: Span; readonly characters: number }[] = [];
   readonly #backoff = new Backoff(Math.random, RETRY);
   readonly #stopping = new AbortController();
   readonly #stopped = new AbortController();
   #characters = 0;
   #overflow = 0;
-  /** Ends the wait for more spans. */
+  /** Aborting this ends the wait for more spans. */
   #due = new AbortController();
   #sending: Promise<void> | null = null;
 
@@ -67,7 +70,10 @@ export class SpanQueue {
     if (this.#hasBatch()) this.#due.abort();
   }
 
-  /** Only a later batch ends a warning otherwise, and a member that no longer leads gets none. */
+  /**
+   * Ends the export warning if no spans are queued. Otherwise only a later batch would end it, and a member that no
+   * longer leads sends none.
+   */
   endWarningIfEmpty(): void {
     if (this.#spans.length === 0) this.#member.warnings.set('tracesNotExported', null);
   }
@@ -106,7 +112,9 @@ export class SpanQueue {
     this.#sending = null;
   }
 
-  /** @returns the least time until the batch is sent again; null if it is done with */
+  /**
+   * Sends the next batch. Returns the least time until it may be sent again, or null if it was delivered or dropped.
+   */
   async #sendBatch(): Promise<number | null> {
     const { warnings } = this.#member;
     const warn = (problem: string | null): void =>

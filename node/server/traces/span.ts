@@ -1,7 +1,7 @@
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { SpanContext } from '../../../src/jobs/traceparent.ts';
 
-/** Numbers are integers. Attributes without a value are left out. */
+/** The attributes of a span or resource. Numbers are sent as integers, and attributes without a value are left out. */
 export type Attributes = Readonly<Record<string, string | number | null | undefined>>;
 
 export interface Span {
@@ -14,6 +14,6 @@ export interface Span {
   readonly end: Timestamp;
   readonly attributes?: Attributes;
   readonly links?: readonly SpanContext[];
-  /** What went wrong. Absent: nothing. */
+  /** What went wrong, if anything did. */
   readonly error?: string;
 }

@@ -18,8 +18,8 @@ interface TraceOptions {
 }
 
 /**
- * Wrong variables are a warning, and do not keep the node from starting: they are often set for all programs of a machine.
- * @returns null in that case
+ * Starts the export of traces, or returns null if the variables are wrong. That is only a warning and does not keep the
+ * node from starting, because the variables are often set for all programs of a machine.
  */
 export async function startTraces(
   member: Member,
@@ -58,7 +58,10 @@ export async function startTraces(
   return tracer;
 }
 
-/** A term has one leader. It may apply its last entries after it has stepped down. */
+/**
+ * Returns a function that says whether this member appended an entry as the leader. It remembers the term that the
+ * member last led, because the member may apply its last entries after it has stepped down.
+ */
 export function ownEntries(replica: {
   readonly consensus: Pick<Replica['consensus'], 'role' | 'term' | 'termAt'>;
 }): (index: number) => boolean {

@@ -14,8 +14,8 @@ export type AttemptPart = 'waiting' | 'fetching inputs' | 'running' | 'storing o
 const SAMPLED_DIGITS = 13;
 
 /**
- * Derives the ids of traces and spans from those of jobs and of the work of layers, so that all members arrive at the same
- * ones. Members of different versions must agree too: docs/internals/formats.md#trace-ids.
+ * Derives the ids of traces and spans from those of jobs and of the work of layers, so that all members arrive at the
+ * same ids. Members of different versions must agree too; see docs/internals/formats.md#trace-ids.
  */
 export class TraceIds {
   readonly #sampler: Sampler;
@@ -27,7 +27,7 @@ export class TraceIds {
     this.#sampler = sampler;
   }
 
-  /** Each retry by a client has a span of its own in the same trace. */
+  /** Returns the span of a job. Each retry by a client has a span of its own in the same trace. */
   ofJob(job: Job): JobContext {
     const submitter = parseTraceparent(job.traceparent);
     const parent = submitter ?? this.#wholesOf(job)[0];
@@ -40,7 +40,7 @@ export class TraceIds {
     };
   }
 
-  /** The span in which the program of a job runs now; that of the job itself if it has no attempt. */
+  /** Returns the span in which the program of a job runs now, or that of the job itself if it has no attempt. */
   within(job: Job): SpanContext {
     const context = this.ofJob(job);
     return 'current' in job ? { ...context, spanId: partSpanId(job, job.current.attempt, 'running') } : context;

@@ -11,11 +11,11 @@ const NUMBER_MAX = 2 ** 31 - 1;
 export interface Collector {
   readonly protocol: (typeof PROTOCOLS)[number];
   readonly url: URL;
-  /** With names in lower case. They usually contain credentials. */
+  /** The headers of each request, with names in lower case. They usually contain credentials. */
   readonly headers: Readonly<Record<string, string>>;
   readonly compression: 'none' | 'gzip';
   readonly timeoutMs: number;
-  /** In PEM. */
+  /** The certificates to trust, in PEM. */
   readonly ca: string | undefined;
   readonly clientCertificate: { readonly cert: string; readonly key: string } | undefined;
 }
@@ -70,7 +70,7 @@ export function readTraceSettings(variables: Variables): TraceSettings {
   };
 }
 
-/** The variable for traces if it is set, otherwise that for all signals. */
+/** Returns the name of the option's variable for traces if that is set, and otherwise the name for all signals. */
 function exporterVariable(variables: Variables, option: string): string {
   const own = `OTEL_EXPORTER_OTLP_TRACES_${option}`;
   return variables.has(own) ? own : `OTEL_EXPORTER_OTLP_${option}`;
@@ -136,7 +136,7 @@ function samplerOf(variables: Variables): Sampler {
   return { followsParent, ratio };
 }
 
-/** The first choice is the default. */
+/** Reads a variable that must be one of the choices. The first choice is the default. */
 function choiceOf<Choice extends string>(variables: Variables, name: string, choices: readonly Choice[]): Choice {
   const given = variables.get(name)?.toLowerCase() ?? choices[0];
   return choices.find((choice) => choice === given) ?? refuse(name, `must be ${choices.join(' or ')}`);

@@ -12,7 +12,7 @@ import type { Span } from './span.ts';
 import { TraceIds } from './trace-ids.ts';
 import type { Sampler } from './trace-settings.ts';
 
-/** Beyond this number, the spans of the oldest jobs are less exact. */
+/** The most jobs whose observations are remembered. Beyond this number, the spans of the oldest jobs are less exact. */
 const SEEN_JOBS_MAX = 100_000;
 
 export interface TracerDependencies {
@@ -28,7 +28,7 @@ export class Tracer {
   readonly #dependencies: TracerDependencies;
   readonly #ids: TraceIds;
   readonly #seen = createLru<JobId, Seen>(SEEN_JOBS_MAX);
-  /** The job that waits at its runner for each job. */
+  /** For each job, the job that waits at its runner to take over from it. */
   readonly #successors = createLru<JobId, JobId>(SEEN_JOBS_MAX);
   readonly #ofLayers: readonly LayerTraces[];
 
@@ -51,8 +51,8 @@ export class Tracer {
   }
 
   /**
-   * What a new job keeps as its `traceparent`: the span that the request names, or else that of its parent.
-   * @param header of the request
+   * Returns what a new job keeps as its `traceparent`: the span that the request names, or else that of its parent.
+   * @param header the request's header `traceparent`
    */
   originOf({ parent, awaitedBy }: JobSpec, header: unknown): Pick<Job, 'traceparent'> {
     const origin = parseTraceparent(header) ?? this.#within(parent ?? awaitedBy)[0];
@@ -60,7 +60,7 @@ export class Tracer {
     return { traceparent: formatTraceparent(origin) };
   }
 
-  /** The TRACEPARENT of the current attempt. */
+  /** Returns the TRACEPARENT of the current attempt. */
   traceparentOf(job: LiveJob): string {
     return formatTraceparent(this.#ids.within(job));
   }
@@ -86,7 +86,10 @@ export class Tracer {
     for (const layer of this.#ofLayers) layer.restored?.();
   }
 
-  /** To be called regularly. The leader exports the spans of layers that have ended without an entry of the log. */
+  /**
+   * Collects the spans of layers that have ended without a log entry, which the leader exports. It must be called
+   * regularly.
+   */
   review(now: Timestamp): void {
     const { replica, add } = this.#dependencies;
     const spans = this.#ofLayers.flatMap((layer) => layer.review?.(now) ?? []);
