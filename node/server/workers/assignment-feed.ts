@@ -12,7 +12,7 @@ export interface FeedDependencies {
   readonly replica: { readonly state: ClusterState; readonly applier: { readonly applied: number } };
   readonly jobTokens: Pick<JobTokens, 'format'>;
   readonly sealer: RevealDependencies['sealer'];
-  /** The span of the current attempt, if the cluster exports traces. */
+  /** Returns the span of the current attempt, if the cluster exports traces. */
   readonly traceparent?: (job: LiveJob) => string | undefined;
 }
 
@@ -28,7 +28,7 @@ interface Follower {
   unsent: Job[] | 'whole';
 }
 
-/** Updates that are sent in one turn of the event loop. */
+/** The most updates that are sent in one turn of the event loop. */
 const UPDATES_PER_TURN = 100;
 
 /** Sends each connected worker the changes of its own jobs. A change costs the same with any number of workers. */
@@ -36,7 +36,7 @@ export class AssignmentFeed {
   readonly #dependencies: FeedDependencies;
   readonly #runtime: Pick<Runtime, 'soon'>;
   readonly #followers = new Map<NodeId, Follower>();
-  /** The event of an attempt that is over need not name its runner. */
+  /** The worker that has each job, because the event of an attempt that is over need not name its runner. */
   readonly #holders = new Map<JobId, Follower>();
   readonly #due = new Set<Follower>();
   #level = 0;
@@ -47,7 +47,7 @@ export class AssignmentFeed {
     this.#dependencies = dependencies;
   }
 
-  /** Sends the whole assignments before it returns. */
+  /** Starts sending a worker its changes. All its present assignments are sent before this returns. */
   follow(id: NodeId, receiver: Receiver): void {
     this.unfollow(id);
     const follower: Follower = { id, receiver, jobs: new Set(), unsent: 'whole' };
@@ -64,7 +64,7 @@ export class AssignmentFeed {
     this.#forgetJobs(follower);
   }
 
-  /** It only takes notes, because consensus waits for it. */
+  /** Notes the changes and sends them later, because consensus waits for this call. */
   changed(events: readonly ChangeEvent[]): void {
     if (this.#followers.size === 0) return;
     for (const event of events) {

@@ -16,6 +16,7 @@ export const REASONS = {
     `mirrored ${registry}/${path} ${reference}`,
 } as const;
 
+/** Returns the reasons for which this job may read blobs. */
 export function reasonsOf({ spec, plan }: Pick<LiveJob, 'spec' | 'plan'>): readonly string[] {
   const { inputs: { rootDigest, outputsOf = [] } = {}, caches = [] } = spec;
   const images = wantedBy(spec).flatMap(({ name, credentials }) => {
@@ -39,7 +40,10 @@ export interface Right {
   readonly reason: string;
 }
 
-/** MACs that any member can check without state. They are never given to another worker than the one they name. */
+/**
+ * Makes and checks the MACs on workers' access to files, which any member can verify without state. A MAC is never
+ * given to another worker than the one it names.
+ */
 export class FileMacs {
   readonly #keys: IssuingKeys;
   readonly #derive: (key: Uint8Array) => Uint8Array;
@@ -49,12 +53,18 @@ export class FileMacs {
     this.#derive = perKey((key) => deriveKey(key, keys.clusterId, 'quorate worker files 1'));
   }
 
-  /** Says that a member has found this blob for this reason. A tag or a cache may name another one by now. */
+  /**
+   * Returns a ticket which says that a member has found this blob for this reason. A tag or a cache may name another
+   * blob by the time that the ticket is used.
+   */
   ticket(worker: NodeId, name: string, right: Right): string {
     return this.#ticket(keyAt(this.#keys), worker, name, right);
   }
 
-  /** What the genuine tickets say. @param jobs those of the worker: an earlier key is valid while one is as old */
+  /**
+   * Returns the rights that the genuine tickets of a blob give.
+   * @param jobs the worker's jobs; a retired key stays valid while one of them is from before its retirement
+   */
   rightsIn(worker: NodeId, { name, tickets }: Held, jobs: readonly LiveJob[]): readonly Right[] {
     const keys = keysSince(this.#keys, Math.min(...jobs.map(({ current }) => current.assignedAt)));
     return tickets.flatMap((ticket) => {

@@ -8,10 +8,16 @@ import { RateLimiter } from '../../platform/rate-limiter.ts';
 import type { Member } from '../member/member.ts';
 import { collectedMetrics } from '../observability/collected-metrics.ts';
 
-/** Workers decide how often they are refused, so the lines about each, and about all, are limited. */
+/**
+ * The rates of log lines about each worker and about all. They are limited because workers decide how often they are
+ * refused.
+ */
 const LINES_OF_EACH = { everyMs: 10_000, burst: 10, keys: LIMITS.workers } as const;
 const LINES_OF_ALL = { everyMs: 100, burst: 200 } as const;
-/** A large transfer causes pauses for as long as it lasts, and they must not use up the lines about failures. */
+/**
+ * The rate of log lines about pauses. A large transfer causes pauses for as long as it lasts, and they must not use up
+ * the lines about failures.
+ */
 const LINES_ABOUT_PAUSES = { everyMs: 10 * 60_000, burst: 1, keys: LIMITS.workers } as const;
 
 /** Counts and logs what happens to the sessions of workers. */
@@ -47,7 +53,10 @@ export class GatewayMetrics {
     });
   }
 
-  /** @param worker null: it has no valid credential */
+  /**
+   * Counts and logs a refusal.
+   * @param worker null if the caller has no valid credential
+   */
   refused(worker: NodeId | null, call: string, error: unknown): void {
     const isKnown = error instanceof Rejection || error instanceof Fault;
     this.#refusals.inc({ call, code: isKnown ? error.code : 'internal' });
@@ -56,7 +65,11 @@ export class GatewayMetrics {
     else this.#logger.error({ worker, call, err: error }, 'a request of a worker failed');
   }
 
-  /** @param by a worker can give any code as its reason, and each would add a series to the monitoring */
+  /**
+   * Counts and logs the end of a session.
+   * @param by who ended it; the codes of workers share one label, because they can give any code and each would add a
+   *   series to the monitoring
+   */
   ended(worker: NodeId, reason: Rejection | Fault, by: 'worker' | 'other'): void {
     this.#ends.inc({ code: by === 'worker' ? 'closedByWorker' : reason.code });
     if (this.#mayLog(worker)) this.#logger.info({ worker, by, ...reasonOf(reason) }, 'the session of a worker ended');

@@ -29,7 +29,7 @@ const REVIEW_MS = 1_000;
 const PING_MS = 20_000;
 /** A smaller difference between the clocks may be the delay of the message. */
 const CLOCK_TOLERANCE_MS = 2_000;
-/** Renewals of one session that wait for the leader. */
+/** The most renewals of one session that may wait for the leader. */
 const RENEWALS_MAX = 8;
 
 export interface GatewayDependencies
@@ -43,14 +43,14 @@ export interface GatewayDependencies
 
 /** A worker that is connected to this member. Nothing that it sends is trusted. */
 class Session {
-  /** Its id as a runner, from its credential. */
+  /** The worker's id as a runner, from its credential. */
   readonly id: NodeId;
-  /** Null for a worker before version 0.5. */
+  /** The place from which the worker runs, or null for a worker before version 0.5. */
   readonly place: string | null;
   readonly connection: Connection<Session>;
   phase: 'new' | 'greeting' | 'open' = 'new';
   clockOffsetMs = 0;
-  /** The version of its program, from `hello`. */
+  /** The version of the worker's program, from `hello`. */
   version = '';
   renewing = 0;
   reviewsUntilPing = PING_MS / REVIEW_MS;
@@ -61,7 +61,7 @@ class Session {
     this.connection = connect(this);
   }
 
-  /** The value of its `LEVEL_LABEL`; null if it supports the latest level. */
+  /** The value of the worker's `LEVEL_LABEL`, or null if it supports the latest level. */
   get levelLabel(): string | null {
     const level = Math.max(FEATURES.workers, levelOfVersion(this.version));
     return level < LATEST_LEVEL ? String(level) : null;
@@ -153,7 +153,7 @@ export class Gateway {
     this.#feed.changed(events);
     for (const event of events) {
       const session = event.kind === 'runner' && event.runner === null ? this.#sessions.get(event.id) : undefined;
-      // Not at once, so that `leave` is answered.
+      // The check is deferred, so that `leave` is answered before the session closes.
       if (session !== undefined) setImmediate(() => this.#checkCredential(session));
     }
   }
@@ -237,7 +237,7 @@ export class Gateway {
         connection.close(new Fault('peerUnreachable', 'the member could not send the assignments'));
       },
     });
-    // This is how the leader learns which member has the session.
+    // The renewal tells the leader which member has the session.
     const known = replica.state.runners.get(id);
     if (known !== undefined) void this.#renew(session, known.incarnation);
     return { protocol: Math.min(hello.protocol, current), member: self, leaseMs: this.#leaseMs, now: now() };
@@ -252,7 +252,10 @@ export class Gateway {
     return answer === 'renewed' && this.#lacksLevelLabel(session) ? 'unknown' : answer;
   }
 
-  /** A worker does not register when it reconnects, so its record may come from a member of its own version. */
+  /**
+   * Whether the worker's record lacks its level label. A worker does not register when it reconnects, so its record may
+   * come from a member of the worker's own version.
+   */
   #lacksLevelLabel({ id, levelLabel }: Session): boolean {
     const runner = this.#member.replica.state.runners.get(id);
     return levelLabel !== null && runner !== undefined && runner.labels[LEVEL_LABEL] !== levelLabel;
@@ -270,7 +273,7 @@ export class Gateway {
     }
   }
 
-  /** Why the session may no longer use its credential; null if it may. */
+  /** Returns why the session may no longer use its credential, or null if it may. */
   #credentialLoss({ id, place }: Session): Rejection | null {
     const credential = this.#member.replica.state.workerCredentials.get(id);
     if (credential === undefined)

@@ -6,9 +6,9 @@ import type { Command, CommandResult } from '../../../src/state/index.ts';
 import type { Replica } from '../replica/replica.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
 
-/** A proposal takes no further report once it has this many commands. They fit into an entry also with short logs. */
+/** A proposal accepts no further report once it has this many commands. They fit into an entry even with short logs. */
 const PROPOSAL_COMMANDS = 512;
-/** The commands of one worker that wait for their result. */
+/** The most commands of one worker that may wait for their result. */
 const WORKER_COMMANDS_MAX = 2048;
 
 interface Report {

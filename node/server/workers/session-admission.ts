@@ -3,12 +3,13 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { RateLimiter } from '../../platform/rate-limiter.ts';
 
-/** The sessions that begin at one member, and those of one worker. */
+/** The rates at which sessions may begin at one member: in total, and for each worker. */
 const OF_ALL = { everyMs: 5, burst: 100 } as const;
 const OF_EACH = { everyMs: 500, burst: 10, keys: LIMITS.workers } as const;
 /** A refused worker is asked to return within this time, so that it has another try before its lease ends. */
 const RETURN_MS_MAX = 4_000;
 
+/** The refusal of a session because of a rate limit, with the time after which the worker should try again. */
 export class NotAdmitted extends Rejection {
   readonly retryAfterMs: number;
 

@@ -51,13 +51,17 @@ export class WorkerAttempts {
     return this.#sessionOf(worker) !== undefined;
   }
 
-  /** Returns a stream as `ExecHere.open` does, whose contents are not trusted. @throws Fault `runnerUnavailable` */
+  /**
+   * Opens a stream as `ExecHere.open` does. Its contents are not trusted.
+   * @throws Fault `runnerUnavailable`
+   */
   async openExec(worker: NodeId, request: MemberExec, signal: AbortSignal): Promise<Duplex> {
     const { network } = this.#member;
     const giveUpAt = performance.now() + this.#searchMs;
     while (!this.hasSession(worker)) {
       const member = await this.#otherMemberOf(worker);
       const hasSession = { kind: 'hasSession', worker } as const;
+      // A member that does not answer counts as not having the session, and the search continues.
       if (member !== null && (await dispatch(network, member, hasSession, ANSWER_MS.member).catch(() => false)))
         return await network.connect(member, WORKER_EXEC.encode({ kind: 'workerExec', worker, ...request }), signal);
       if (performance.now() >= giveUpAt) break;
@@ -66,7 +70,9 @@ export class WorkerAttempts {
     return this.#openHere(worker, request);
   }
 
-  /** Connects a client of another member, as `ExecHere.answer`. @returns false if the request is not for a worker */
+  /**
+   * Connects a client of another member, as `ExecHere.answer` does. Returns false if the request is not for a worker.
+   */
   answerExec(body: Uint8Array, client: Duplex): boolean {
     const relayed = decodeRelayed(body);
     if (relayed === null) return false;
@@ -75,22 +81,27 @@ export class WorkerAttempts {
     return true;
   }
 
-  /** Why an attempt cannot start; null if there is no reason or the worker does not report one. */
+  /** Returns why an attempt cannot start, or null if there is no reason or the worker does not report one. */
   async waitOf(worker: NodeId, attempt: AttemptKey): Promise<string | null> {
     if (this.hasSession(worker)) return await this.waitHere(worker, attempt);
     const member = await this.#otherMemberOf(worker);
     if (member === null) return null;
     const request = { kind: 'getAttemptWait', ...attempt, worker } as const;
+    // The reason is only an addition to an explanation, so a member that does not answer gives none.
     return (await dispatch(this.#member.network, member, request, ANSWER_MS.member).catch(() => null))?.reason ?? null;
   }
 
-  /** As `waitOf`, for a worker whose session is at this member. */
+  /** Returns what `waitOf` does, for a worker whose session is at this member. */
   async waitHere(worker: NodeId, attempt: AttemptKey): Promise<string | null> {
     const answer = this.#sessionOf(worker)?.connection.call(attemptWait, attempt, { timeoutMs: ANSWER_MS.worker });
+    // The reason is only an addition to an explanation, so a worker that does not answer gives none.
     return (await answer?.catch(() => null))?.reason ?? null;
   }
 
-  /** The places from which this worker answers now. All members are asked, because a new leader knows no sessions. */
+  /**
+   * Returns the places from which this worker answers now. All members are asked, because a new leader knows no
+   * sessions.
+   */
   async livePlaces(worker: NodeId): Promise<readonly string[]> {
     const { network } = this.#member;
     const ask = (member: NodeId) => dispatch(network, member, { kind: 'probeWorker', worker }, PROBE_MS.member);
@@ -98,7 +109,7 @@ export class WorkerAttempts {
     return answers.flatMap((answer) => (answer.status === 'fulfilled' ? (answer.value ?? []) : []));
   }
 
-  /** Null if the worker has no session at this member, or does not answer on it. */
+  /** Returns the worker's place, or null if it has no session at this member or does not answer on it. */
   async livePlaceHere(worker: NodeId): Promise<string | null> {
     const session = this.#sessionOf(worker);
     if (session === undefined) return null;
@@ -130,11 +141,12 @@ export class WorkerAttempts {
   }
 }
 
-/** Null also for a malformed request, which `ExecHere.answer` then refuses. */
+/** Decodes a request for a worker, or returns null for any other request. */
 function decodeRelayed(body: Uint8Array): ReturnType<typeof WORKER_EXEC.decode> | null {
   try {
     return WORKER_EXEC.decode(body);
   } catch {
+    // `ExecHere.answer` handles all other requests, and refuses malformed ones.
     return null;
   }
 }

@@ -43,7 +43,7 @@ export interface WorkerFilesDependencies extends Pick<Control, 'caches' | 'image
   readonly jobsOf: (worker: NodeId) => readonly LiveJob[];
   /** Resolves once this replica has every decision from before the call. */
   readonly catchUp: () => Promise<void>;
-  /** False while this member may be cut off from the cluster, or removed from it. */
+  /** Returns false while this member may be cut off from the cluster, or removed from it. */
   readonly reachesLeader: () => boolean;
   readonly findJob: (id: JobId) => Promise<Job | null>;
   readonly blobs: WorkerBlobs & Pick<BlobStore, 'open' | 'missing' | 'putPart'>;
@@ -54,7 +54,7 @@ export type FileCalls = {
   readonly [Name in FileCall]: (worker: NodeId, request: FileRequest<Name>) => Promise<FileAnswer<Name>>;
 };
 
-/** The attempts whose uploads are counted. */
+/** The most attempts whose uploads are counted. */
 const COUNTED_MAX = 100_000;
 
 /**
@@ -73,7 +73,10 @@ export class WorkerFiles {
     this.#treeBytes = treeBytes;
   }
 
-  /** @throws as `WorkerBlobs.readProven` */
+  /**
+   * Reads blobs to which the worker has a right.
+   * @throws as `WorkerBlobs.readProven`
+   */
   async read(worker: NodeId, { root, ...rest }: z.output<typeof readRequest>): Promise<Transferred | AddressedBlob> {
     const { kind } = await this.#rightTo(
       worker,
@@ -84,13 +87,16 @@ export class WorkerFiles {
     return await this.#dependencies.blobs.readProven({ ...rest, root: parseName(root.name), content, reader: worker });
   }
 
-  /** As `WorkerBlobs.locateTree`. */
+  /** Calls `WorkerBlobs.locateTree` for a tree to which the worker has a right. */
   async locate(worker: NodeId, root: Held): Promise<Uint8Array> {
     await this.#rightTo(worker, root, ({ kind }) => kind === 'tree');
     return await this.#dependencies.blobs.locateTree(parseName(root.name));
   }
 
-  /** @throws as `WorkerBlobs.putForWorker` */
+  /**
+   * Stores the blobs that an attempt uploads, within its limit.
+   * @throws as `WorkerBlobs.putForWorker`
+   */
   async write(
     worker: NodeId,
     { root, ...owner }: z.output<typeof writeQuery>,
@@ -125,7 +131,10 @@ export class WorkerFiles {
     }
   }
 
-  /** The whole blob counts at the member where its upload begins. @throws as `BlobStore.putPart` */
+  /**
+   * Stores a part of a large blob. The whole blob counts against the limit at the member where its upload begins.
+   * @throws as `BlobStore.putPart`
+   */
   async writePart(
     worker: NodeId,
     { job, kind, ...part }: UploadOwner & Pick<BlobPart, 'digest' | 'upload' | 'offset'>,
@@ -143,9 +152,9 @@ export class WorkerFiles {
     return { ...result, receipt: result.stored ? macOf(key, formatDigest(part.digest)) : NO_RECEIPT };
   }
 
-  /** How the blobs of an attempt are stored, and how many bytes it has added and may add. */
+  /** Returns how the blobs of an attempt are stored, and how many bytes it has added and may add. */
   async #termsOf(worker: NodeId, { job: id, kind }: UploadOwner) {
-    const job = await this.#writer(worker, { job: id, kind });
+    const job = await this.#requireWriter(worker, { job: id, kind });
     const { current, plan, spec, shared } = job;
     const isCache = kind === 'cache';
     const owner = `${id} ${current.attempt} ${kind}`;
@@ -166,7 +175,7 @@ export class WorkerFiles {
     placement: async () => ({ value: await this.#dependencies.blobs.placement() }),
 
     findOutputs: async (worker, { job: id }) => {
-      const reason = await this.#reason(worker, REASONS.outputs(id));
+      const reason = await this.#requireReason(worker, REASONS.outputs(id));
       const job = await this.#dependencies.findJob(id as JobId);
       const rootDigest = job?.past.at(-1)?.outputs?.rootDigest ?? null;
       const tickets = rootDigest === null ? [] : [this.#ticket(worker, rootDigest, { kind: 'tree', reason })];
@@ -176,7 +185,7 @@ export class WorkerFiles {
     findCache: async (worker, { project, name, fallbacks }) => {
       const fits = ({ key, fallback = [] }: JobCache): boolean =>
         key === name && fallbacks.length <= fallback.length && fallbacks.every((one) => fallback.includes(one));
-      await this.#cache(worker, project, fits);
+      await this.#requireCache(worker, project, fits);
       const value = await this.#dependencies.caches.find(project, { name, fallbacks });
       if (value?.content !== 'tree') return { value };
       const right = { kind: 'tree', reason: REASONS.cache(project, name) } as const;
@@ -185,7 +194,7 @@ export class WorkerFiles {
 
     useCache: async (worker, { project, name }) => {
       const { caches } = this.#dependencies;
-      await this.#cache(worker, project, (one) =>
+      await this.#requireCache(worker, project, (one) =>
         [one.key, ...(one.fallback ?? [])].some((key) => name.startsWith(key)),
       );
       const found = await caches.find(project, { name, fallbacks: [] });
@@ -195,7 +204,7 @@ export class WorkerFiles {
 
     setCache: async (worker, { job: id, name, digest, bytes, seal }) => {
       const { caches, macs } = this.#dependencies;
-      const job = await this.#writer(worker, { job: id, kind: 'cache' });
+      const job = await this.#requireWriter(worker, { job: id, kind: 'cache' });
       const cache = job.spec.caches?.find(({ key, mode }) => key === name && mode !== 'read');
       if (cache === undefined || !macs.isSealed(job, 'cache', { root: digest, bytes, seal })) throw notOfItsJobs();
       const ttlMs = parseDuration(cache.ttl ?? CACHE_TTL);
@@ -205,7 +214,7 @@ export class WorkerFiles {
 
     seal: async (worker, { root, stored, receipt, path, ...owner }) => {
       const { blobs, macs } = this.#dependencies;
-      const job = await this.#writer(worker, owner);
+      const job = await this.#requireWriter(worker, owner);
       // The blobs of another tree are not kept for as long as outputs must be.
       const mayBeKnown = ({ kind }: Right): boolean => kind === 'tree' && owner.kind === 'cache';
       if (stored !== null) await this.#rightTo(worker, stored, mayBeKnown);
@@ -220,7 +229,7 @@ export class WorkerFiles {
     },
 
     findImage: async (worker, { repository, reference }) => {
-      const reason = await this.#reason(worker, REASONS.pushed(repository, reference));
+      const reason = await this.#requireReason(worker, REASONS.pushed(repository, reference));
       const found = await this.#dependencies.images.find(repositoryOf(repository), reference);
       const manifest = found.manifest === null ? null : formatName(found.manifest);
       const tickets = manifest === null ? [] : [this.#ticket(worker, manifest, { kind: 'manifest', reason })];
@@ -245,7 +254,7 @@ export class WorkerFiles {
         kind === 'manifest' && reason.startsWith(REASONS.mirrored(repository, ''));
       const named = { kind: 'manifest', reason: REASONS.mirrored(repository, reference) } as const;
       const listed = blob?.name === reference ? this.#rightsIn(worker, blob) : [];
-      const rights = await this.#current(worker, [named, ...listed.filter(isHere)]);
+      const rights = await this.#currentRights(worker, [named, ...listed.filter(isHere)]);
       const { name, ...found } = await this.#dependencies.mirror.manifest(repository, reference);
       return this.#manifest(worker, rights, { ...found, name: formatName(name) });
     },
@@ -291,19 +300,19 @@ export class WorkerFiles {
     return (await this.#rightsTo(worker, blob, fits))[0];
   }
 
-  /** The inputs that a spec names need no ticket. */
+  /** Returns the worker's current rights to a blob that pass `fits`. The inputs that a spec names need no ticket. */
   #rightsTo(worker: NodeId, blob: Held, fits: (right: Right) => boolean): Promise<readonly [Right, ...Right[]]> {
     const inputs = { kind: 'tree', reason: REASONS.inputs(blob.name) } as const;
-    return this.#current(worker, [inputs, ...this.#rightsIn(worker, blob)].filter(fits));
+    return this.#currentRights(worker, [inputs, ...this.#rightsIn(worker, blob)].filter(fits));
   }
 
-  async #reason(worker: NodeId, reason: string): Promise<string> {
-    await this.#current(worker, [{ kind: 'blob', reason }]);
+  async #requireReason(worker: NodeId, reason: string): Promise<string> {
+    await this.#currentRights(worker, [{ kind: 'blob', reason }]);
     return reason;
   }
 
-  /** Those of the rights whose reason a job of the worker has. */
-  #current(worker: NodeId, rights: readonly Right[]): Promise<readonly [Right, ...Right[]]> {
+  /** Returns the rights whose reason a job of the worker has, and throws if there are none. */
+  #currentRights(worker: NodeId, rights: readonly Right[]): Promise<readonly [Right, ...Right[]]> {
     return this.#find(worker, (jobs) => {
       const reasons = new Set(jobs.flatMap(reasonsOf));
       const [first, ...others] = rights.filter(({ reason }) => reasons.has(reason));
@@ -311,19 +320,22 @@ export class WorkerFiles {
     });
   }
 
-  #cache(worker: NodeId, project: string, fits: (cache: JobCache) => boolean): Promise<LiveJob> {
+  #requireCache(worker: NodeId, project: string, fits: (cache: JobCache) => boolean): Promise<LiveJob> {
     return this.#find(worker, (jobs) =>
       jobs.find(({ plan, spec }) => plan.project === project && spec.caches?.some(fits)),
     );
   }
 
-  #writer(worker: NodeId, { job, kind }: UploadOwner): Promise<LiveJob> {
+  #requireWriter(worker: NodeId, { job, kind }: UploadOwner): Promise<LiveJob> {
     const mayWrite = ({ id, spec }: LiveJob): boolean =>
       id === job && (kind === 'outputs' || (spec.caches ?? []).some(({ mode }) => mode !== 'read'));
     return this.#find(worker, (jobs) => jobs.find(mayWrite));
   }
 
-  /** The worker may have its job from a member that is ahead of this one. */
+  /**
+   * Returns what `look` finds among the worker's jobs. Before it refuses, this replica catches up, because the worker
+   * may have its job from a member that is ahead of this one.
+   */
   async #find<Found>(worker: NodeId, look: (jobs: readonly LiveJob[]) => Found | undefined): Promise<Found> {
     const { jobsOf, catchUp } = this.#dependencies;
     await this.#expectInCluster();
@@ -333,8 +345,9 @@ export class WorkerFiles {
   }
 
   /**
-   * A member that is cut off would hold the only copy of outputs whose job succeeds through another member, and would
-   * report inputs as unavailable that the others have. @throws Fault, after which the worker asks another member
+   * Checks that this member is in contact with the cluster. A member that is cut off would hold the only copy of
+   * outputs whose job succeeds through another member, and would report inputs as unavailable that the others have.
+   * @throws Fault, after which the worker asks another member
    */
   async #expectInCluster(): Promise<void> {
     if (!this.#dependencies.reachesLeader()) await this.#dependencies.catchUp();

@@ -27,7 +27,10 @@ export class WorkerLogs {
     this.#reports = new AttemptReports({ replica, propose: proposeDirectly(replica) });
   }
 
-  /** @throws Fault `overloaded` while the previous call of this session is handled; others without a leader */
+  /**
+   * Stores the output that a worker has sent, and returns a receipt for each log.
+   * @throws Fault `overloaded` while the previous call of this session is handled; other faults without a leader
+   */
   async append(session: Sender, sent: readonly SentLog[]): Promise<LogReceipt[]> {
     if (this.#busy.has(session)) throw new Fault('overloaded', 'the previous logs of this worker are not stored yet');
     this.#busy.add(session);
@@ -63,13 +66,14 @@ export class WorkerLogs {
   async #store(session: Sender, log: SentLog): Promise<LogReceipt> {
     const { replica, logger, now } = this.#member;
     const key = { job: log.job, attempt: log.attempt };
-    // The worker has no assignment that this replica lacks: it is not older than those of earlier members.
+    // The worker has no assignment that this replica lacks, because the replica is not older than those of the worker's
+    // earlier members.
     if (currentJob(replica.state, session.id, key) === null) return { kind: 'stale' };
     try {
       await this.#logs.append(key, toLogPieces(log, now()), log.from);
       return { kind: 'held', sizes: this.#logs.sizes(key), full: [...this.#logs.cuts(key).keys()] };
     } catch (err) {
-      // Otherwise the job could not end, and would run again.
+      // The error is not passed on, because the job could then not end, and would run again.
       logger.warn({ err, ...key }, 'could not store the log of a job on a worker; the rest of it is dropped');
       return { kind: 'held', sizes: this.#logs.sizes(key), full: ['stdout', 'stderr'] };
     }

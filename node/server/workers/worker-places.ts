@@ -21,7 +21,7 @@ export class WorkerPlaces {
   readonly #member: Member;
   readonly #credentials: Pick<WorkerCredentials, 'catchUp'>;
   readonly #sessions: { livePlaces(worker: NodeId): Promise<readonly string[]> };
-  /** When a worker first asked from a new place. */
+  /** When each worker first asked from a new place. */
   readonly #waitingSince = createLru<string, number>(LIMITS.workers);
   #warningEnd: NodeJS.Timeout | undefined;
 
@@ -36,6 +36,7 @@ export class WorkerPlaces {
   }
 
   /**
+   * Checks that the worker may connect from its place, and records a move.
    * @param places as in `PLACES_HEADER`
    * @throws Rejection `conflict` for a copy, `unauthenticated`; Fault `overloaded` while that is not known yet
    */
@@ -56,13 +57,16 @@ export class WorkerPlaces {
     );
   }
 
-  /** The log records no place for a worker that has not moved. */
+  /** Whether the worker connects from its recorded place. The log records no place for a worker that has not moved. */
   #isAt(worker: NodeId, places: readonly string[]): boolean {
     const recorded = this.#member.replica.state.workerCredentials.get(worker)?.place;
     return recorded === undefined ? places.length === 1 : recorded === places.at(-1);
   }
 
-  /** An original without a session may be between two connections, or restarting while its jobs go on. */
+  /**
+   * Refuses a new place until the original has had time to return. An original without a session may be between two
+   * connections, or restarting while its jobs go on.
+   */
   #awaitOriginal(worker: NodeId, place: string): void {
     const { replica, monotonicNow } = this.#member;
     const runner = replica.state.runners.get(worker);

@@ -23,7 +23,9 @@ import { type LeaseTiming, silenceUntilLost } from './worker-lease.ts';
 
 type RequestOf<Call extends { readonly request: z.ZodType }> = z.output<Call['request']>;
 
-/** Each registration is written to the log, whether or not it changes anything. */
+/**
+ * The rate at which a worker may register. Each registration is written to the log, whether or not it changes anything.
+ */
 const REGISTRATIONS = { everyMs: 1_000, burst: 20, keys: LIMITS.workers } as const;
 /** Stands for the incarnation of a worker that has no runner. */
 const UNREGISTERED = 'unregistered' as Incarnation;
@@ -31,28 +33,28 @@ const OK = { ok: true } as const;
 
 export interface Reporter {
   readonly id: NodeId;
-  /** What to add to a time of its clock. */
+  /** The milliseconds to add to a time from the worker's clock. */
   readonly clockOffsetMs: number;
 }
 
 export interface WorkerReportsDependencies extends Omit<AttemptReportsDependencies, 'propose'> {
   readonly batcher: Pick<ReportBatcher, 'propose'>;
   readonly now: () => number;
-  /** As `WorkerLogs`. Absent: the attempts have no logs. */
+  /** Adds the log to an end, as `WorkerLogs` does. If it is absent, the attempts have no logs. */
   readonly logs?: { complete(job: LiveJob, report: EndReport): EndReport };
-  /** Whether a member has stored these outputs for the current attempt. Absent: none are accepted. */
+  /** Whether a member has stored these outputs for the current attempt. If this is absent, no outputs are accepted. */
   readonly checkOutputs?: (job: LiveJob, outputs: Outputs, seal: string) => boolean;
   readonly refused: (worker: NodeId, call: string, refusal: Refusal) => void;
 }
 
-/** The job, if this is a current attempt of this worker. */
+/** Returns the job if this is a current attempt of this worker, and otherwise null. */
 export function currentJob(state: ClusterState, worker: NodeId, { job: id, attempt }: AttemptKey): LiveJob | null {
   const job = state.jobs.get(id);
   if (job === undefined || !isLive(job)) return null;
   return job.current.runner === worker && job.current.attempt === attempt ? job : null;
 }
 
-/** It is the same for a job that does not exist, so that a worker learns nothing about the jobs of others. */
+/** Returns the same refusal whether or not the job exists, so that a worker learns nothing about the jobs of others. */
 function notItsAttempt({ job, attempt }: AttemptKey): Refusal {
   return refuse('staleAttempt', `attempt ${attempt} of the job ${job} is not a current attempt of this worker`);
 }
@@ -144,7 +146,7 @@ export class WorkerReports {
     if (!result.ok) throw toRejection(result);
   }
 
-  /** An attempt whose outputs no member has stored has not succeeded. */
+  /** Returns the reported end if a member has stored its outputs. Otherwise the attempt has not succeeded. */
   #withStoredOutputs(job: LiveJob, { end, seal = '' }: RequestOf<typeof core.ended>['ends'][number]): AttemptEnd {
     const { outputs, ...rest } = end;
     if (outputs === undefined || this.#dependencies.checkOutputs?.(job, outputs, seal) === true) return end;
@@ -160,7 +162,9 @@ export class WorkerReports {
     return job?.current.incarnation === report.incarnation ? job : null;
   }
 
-  /** Whatever the worker's clock says, the attempt ran between its assignment and now. */
+  /**
+   * Converts a time of the worker's clock. Whatever that clock says, the attempt ran between its assignment and now.
+   */
   #correctTime({ clockOffsetMs }: Reporter, { current }: LiveJob, at: number): number {
     return Math.max(current.assignedAt, Math.min(Math.round(at + clockOffsetMs), this.#dependencies.now()));
   }
@@ -178,7 +182,10 @@ export class WorkerReports {
     return result;
   }
 
-  /** @param checked for each item of the call, what to propose, or its result if the check has decided it */
+  /**
+   * Proposes the valid reports, and returns a result for each item of the call.
+   * @param checked for each item, what to propose, or its result if the check has decided it
+   */
   async #answer<Report extends object>(
     worker: NodeId,
     call: string,
