@@ -1,6 +1,6 @@
-// Keeps `ContentName.replaced` up to date. A manifest is held by its tags, by the indexes that list it and by its subject,
-// and is replaced when the last of these is gone or replaced. A manifest that nothing has ever held is not replaced,
-// because its users know it by its digest.
+// This file keeps `ContentName.replaced` up to date. A manifest is held by its tags, by the indexes that list it and by
+// its subject, and is replaced when the last of these is gone or replaced. A manifest that nothing has ever held is not
+// replaced, because its users know it by its digest.
 import { type ContentName, IMAGE_SPACE, nameKey } from '../../content/content-name.ts';
 import { isIndex, type RepositoryLinks } from '../../content/images/manifest-links.ts';
 import { isManifestName, pathOfImage, prefixesOf } from '../../content/images/repository.ts';

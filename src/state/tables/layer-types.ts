@@ -1,5 +1,5 @@
-// A layer adds its types to these interfaces with `declare module`. So its records, events and commands are checked like
-// those of the core, which imports none of them.
+// A layer adds its types to these interfaces with `declare module`. So its records, events and commands are checked
+// like those of the core, which imports none of them.
 
 /** The class of the tables of each layer. */
 export interface LayerTables {}

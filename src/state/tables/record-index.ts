@@ -21,8 +21,8 @@ export interface Selection<Value> {
 const NOTHING: Selection<never> = { size: 0, from: () => [].values(), before: () => [].values() };
 
 /**
- * Finds the records of a table by a term, without reading the others. The order is total and depends only on the records,
- * so a replica that has loaded its state finds the same as one that has applied the whole log.
+ * Finds the records of a table by a term, without reading the others. The order is total and depends only on the
+ * records, so a replica that has loaded its state finds the same as one that has applied the whole log.
  *
  * The index holds keys, so a change of a record costs nearly nothing unless it changes the term or the order.
  */
