@@ -13,14 +13,17 @@ type Connection = Pick<HttpClientOptions, 'ca' | 'clientCertificate' | 'env'>;
 /** Sends requests to the API of an engine, whose address an administrator has chosen. It follows no redirects. */
 export class EngineHttp {
   readonly #limits: EngineLimits;
-  /** Replaced when the certificates are renewed. */
+  /** The HTTP client, which is replaced when the certificates are renewed. */
   #current: { readonly key: string; readonly client: HttpClient } | null = null;
 
   constructor(limits: EngineLimits) {
     this.#limits = limits;
   }
 
-  /** Returns the whole answer whatever its status. @throws EngineError `unreachable` */
+  /**
+   * Sends a request, and returns the whole answer whatever its status.
+   * @throws EngineError `unreachable`
+   */
   async send(url: URL, request: HttpRequest, connection: Connection = {}): Promise<{ status: number; text: string }> {
     const { stallMs, answerBytes } = this.#limits;
     const key = JSON.stringify(connection);

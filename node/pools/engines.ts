@@ -3,7 +3,8 @@ import { identifier, readBy } from '../../src/base/fields.ts';
 import { parseDuration } from '../../src/base/units.ts';
 import { DRIVER_KINDS, type DriverKind } from '../../src/pools/pool.ts';
 
-// The engines in a member's configuration. Their schemas are apart from the drivers, which are loaded at first use.
+// This file defines the engines in a member's configuration. Their schemas are kept apart from the drivers, which are
+// loaded at first use.
 
 const ENGINES_MAX = 64;
 
@@ -11,9 +12,9 @@ const path = z.string().min(1).optional();
 const command = z.array(z.string().min(1)).min(1);
 
 const localEngine = z.strictObject({
-  /** The words that run `quorate`. Default: the program of this member. */
+  /** The command that runs `quorate`. Default: the program of this member. */
   program: command.optional(),
-  /** Its workers get TERM when the member exits, instead of working on for the other members. */
+  /** Whether the workers get TERM when the member exits, instead of continuing to work for the other members. */
   endWithMember: z.boolean().default(false),
 });
 
@@ -31,17 +32,20 @@ const kubernetesEngine = z.strictObject({
 export type KubernetesEngine = z.output<typeof kubernetesEngine>;
 
 export const slurmEngine = z.strictObject({
-  /** The words that run `quorate` on a compute node. */
+  /** The command that runs `quorate` on a compute node. */
   program: command.default(['quorate']),
   /** Shell text that runs on the compute node before the worker. */
   setup: z.string().optional(),
-  /** For Slurm's commands, in addition to the variables of the member. */
+  /** Environment variables for Slurm's commands, in addition to those of the member. */
   env: z.record(z.string(), z.string()).default({}),
-  /** For every `sbatch`. Those of the driver and the pool take precedence. */
+  /** Further arguments for every `sbatch`. The arguments of the driver and the pool take precedence. */
   sbatchArguments: z.array(z.string().regex(/^--\w/, 'must have the form --name or --name=value')).default([]),
   /** The shortest time between two calls of `squeue` for one pool. */
   listInterval: readBy(parseDuration).default('30s'),
-  /** For the output of workers. Compute nodes must have it too. Null: none. Default: in the home folder. */
+  /**
+   * The folder for the output of workers, which compute nodes must have too. Null discards the output. Default: a
+   * folder in the home folder.
+   */
   outputFolder: z
     .string()
     .regex(/^\/[^%\\]*$/, 'must be an absolute path without % and \\')
@@ -53,16 +57,16 @@ export type SlurmEngine = z.output<typeof slurmEngine>;
 
 export const nomadEngine = z
   .strictObject({
-    /** Of an agent. Pools cannot change it, so that the credentials below go nowhere else. */
+    /** The URL of a Nomad agent. Pools cannot change it, so that the credentials below go nowhere else. */
     address: z.url({ protocol: /^https?$/ }).default('http://127.0.0.1:4646'),
-    /** The ACL token of pools without `tokenSecret`. It is read for each request. */
+    /** The file with the ACL token for pools without `tokenSecret`. It is read for each request. */
     tokenFile: path,
     /** The certificates that the agent is checked with. Default: those of the system. */
     caFile: path,
-    /** For agents that verify their clients. */
+    /** The client certificate, for agents that verify their clients. */
     certFile: path,
     keyFile: path,
-    /** The words that run `quorate` in a task. */
+    /** The command that runs `quorate` in a task. */
     program: command.default(['quorate']),
     /** Shell text that runs in the task before the worker. */
     setup: z.string().optional(),
@@ -79,7 +83,10 @@ export const nomadEngine = z
 export type NomadEngine = z.output<typeof nomadEngine>;
 
 const ec2Engine = z.strictObject({
-  /** Default: that of the pool's region. Pools cannot change it, so that signed requests go nowhere else. */
+  /**
+   * The URL of the EC2 API. Default: that of the pool's region. Pools cannot change it, so that signed requests go
+   * nowhere else.
+   */
   endpoint: z.url({ protocol: /^https?$/ }).optional(),
   /** The profile in this member's AWS files, for pools that name no secrets. */
   profile: z.string().min(1).optional(),
@@ -95,7 +102,7 @@ export const fleetingEngine = z.strictObject({
   plugin: z.string().min(1),
   /** What gitlab-runner calls `plugin_config`. */
   settings: z.record(z.string(), z.json()).default({}),
-  /** In addition to the variables of the member. */
+  /** Environment variables for the plugin, in addition to those of the member. */
   env: z.record(z.string(), z.string()).default({}),
   /** The variable in which the plugin gets the pool's `credentialsSecret`. */
   credentialsVariable: z.string().min(1).optional(),
@@ -108,7 +115,7 @@ export const fleetingEngine = z.strictObject({
       /** A private key that the machines already accept. Without it the plugin provides one. */
       keyFile: z.string().min(1).optional(),
       address: z.enum(['internal', 'external']).default('internal'),
-      /** How Quorate is run on a machine. */
+      /** The command that runs `quorate` on a machine. */
       quorate: command.default(['quorate']),
     })
     .prefault({}),
@@ -119,7 +126,7 @@ export type FleetingEngine = z.output<typeof fleetingEngine>;
 const commandEngine = z.strictObject({
   /** The program and its first arguments. The verb is appended. */
   command,
-  /** In addition to the variables of the member. */
+  /** Environment variables for the program, in addition to those of the member. */
   env: z.record(z.string(), z.string()).default({}),
 });
 
@@ -141,7 +148,7 @@ export interface Engine {
   readonly settings: object;
 }
 
-/** By name. */
+/** A member's engines by name. */
 export type Engines = Readonly<Record<string, Engine>>;
 
 const kind = z.enum(DRIVER_KINDS, `must be one of ${DRIVER_KINDS.join(', ')}`);
@@ -165,7 +172,7 @@ export const namedEngines: z.ZodType<Engines> = z
   .record(identifier, engine, 'must be an object with an engine for each name')
   .refine((all) => Object.keys(all).length <= ENGINES_MAX, `must be at most ${ENGINES_MAX} engines`);
 
-/** Each kind stands for an engine of that name with the default settings. */
+/** Parses a list of driver kinds. Each kind stands for an engine of that name with the default settings. */
 export const enginesOfKinds: z.ZodType<Engines> = z.array(kind).transform((kinds, context) => {
   const result = namedEngines.safeParse(Object.fromEntries(kinds.map((kind) => [kind, { kind }])));
   if (result.success) return result.data;

@@ -13,19 +13,20 @@ export interface ProgramOptions extends Pick<ToolOptions, 'input' | 'env' | 'cwd
 export interface ProgramResult {
   readonly exitCode: number;
   readonly stdout: string;
-  /** Its end, trimmed. */
+  /** The end of the standard error, trimmed. */
   readonly stderr: string;
 }
 
-/** The variables of this process without those of Quorate, which include tokens. */
+/** Returns the variables of this process without those of Quorate, which include tokens. */
 export function programEnvironment(): Record<string, string | undefined> {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('QUORATE_')));
 }
 
 /**
  * Runs a program of an engine, by default with `programEnvironment()`. Any exit code is a result.
- * @throws EngineError `refused` if it cannot be started. `unreachable` if a signal ends it, or if it is aborted, takes
- * too long or prints too much; its process group is then killed.
+ * @throws EngineError `refused` if the program cannot be started
+ * @throws EngineError `unreachable` if a signal ends the program, or if it is aborted, takes too long or prints too
+ * much; its process group is then killed
  */
 export async function runProgram(command: readonly string[], options: ProgramOptions): Promise<ProgramResult> {
   const { signal, env = programEnvironment(), timeoutMs = RUN_MS } = options;

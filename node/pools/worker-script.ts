@@ -3,13 +3,15 @@ import { formatSources, SOURCES_VARIABLE, type VariableSources } from '../../src
 import type { MachineRequest } from './driver.ts';
 
 export interface WorkerScriptOptions {
-  /** The words that run `quorate` on the machine. */
+  /** The command that runs `quorate` on the machine. */
   readonly program: readonly string[];
   /** Shell text that runs first. A command that fails ends the script. Jobs get variables that it exports. */
   readonly setup?: string | undefined;
-  /** Of the variables with which the script starts. Default: jobs get none of them. */
+  /** The sources of the variables with which the script starts. Default: jobs get none of these variables. */
   readonly variables?: VariableSources;
-  /** For `--data`. Default: `$TMPDIR`, or else `/tmp`, with a new folder in it that the worker removes at its end. */
+  /**
+   * The value of `--data`. Default: a new folder in `$TMPDIR`, or else in `/tmp`, which the worker removes at its end.
+   */
   readonly dataFolder?: string | undefined;
 }
 
@@ -28,15 +30,19 @@ const LIST_CHANGED = `quorate_changed() {
   done
 }`;
 
-/** What looks like `NAME=VALUE` in shell text. It equals the variable only if the shell had nothing to expand. */
+/**
+ * Returns everything that looks like `NAME=VALUE` in shell text. Such a text equals the resulting variable only if the
+ * shell had nothing to expand.
+ */
 function writtenAssignments(text: string): readonly string[] {
   const found = text.matchAll(/\b(\w+=)(?:'([^']*)'|"([^"]*)"|([^\s;&|]*))/g);
   return Array.from(found, ([, ...parts]) => parts.join(''));
 }
 
 /**
- * A POSIX script that becomes the worker of a machine, so that the worker receives the engine's signals. It contains
- * the token, which is in no argument of a process, and whose file is removed before the worker starts.
+ * Returns a POSIX script that replaces itself with the worker of a machine, so that the worker receives the engine's
+ * signals. The script contains the token. The token appears in no argument of a process, and its file is removed before
+ * the worker starts.
  */
 export function workerScript(request: MachineRequest, options: WorkerScriptOptions): string {
   const { program, setup, variables = {}, dataFolder } = options;

@@ -10,7 +10,9 @@ import { programEnvironment, runProgram } from '../run-program.ts';
 
 type Context = DriverContext<CommandOptions, CommandEngine>;
 
-/** Changes only if a program that ignores unknown fields would misunderstand a request. */
+/**
+ * The version of the protocol. It changes only if a program that ignores unknown fields would misunderstand a request.
+ */
 const PROTOCOL_VERSION = 1;
 const ID_LENGTH = 256;
 const MESSAGE_LENGTH = 2000;
@@ -29,7 +31,7 @@ const listAnswer = z.strictObject({
   machines: z
     .array(machine)
     .refine((all) => new Set(all.map((one) => one.id)).size === all.length, 'two machines have the same id'),
-  /** Only from a program that knows dry runs. */
+  /** The result of a dry run. Only a program that supports dry runs sets this field. */
   checked: message.optional(),
 });
 
@@ -37,7 +39,7 @@ const startAnswer = z.strictObject({ id: id.optional() });
 
 const stopAnswer = z.strictObject({});
 
-/** The program has done nothing. */
+/** The answer of a program that has rejected the request and done nothing. */
 const errorAnswer = z.strictObject({
   error: z.strictObject({ kind: z.enum(['shortage', 'refused']), message }),
 });
@@ -49,11 +51,11 @@ interface Call<Answer> {
   readonly answer: z.ZodType<Answer>;
 }
 
-/** Leaves everything to a program of this member: docs/operations/pools/command.md. */
+/** Opens a driver that delegates every call to a program on this member. See docs/operations/pools/command.md. */
 export function openDriver(context: Context): Driver {
   return {
     async check({ name, workerArguments }, signal) {
-      // It is part of `list`, because a program that ignored the field in `start` would start a machine.
+      // The dry run is part of `list`, because a program that ignored the field in `start` would start a machine.
       const fields = { dryRun: { name, workerArguments } };
       const { checked } = await call(context, { verb: 'list', fields, answer: listAnswer }, signal);
       return checked ?? 'The program listed its machines. It has no dry run, so a start was not checked.';

@@ -9,12 +9,18 @@ export interface Credentials {
   readonly sessionToken?: string;
 }
 
-/** @throws EngineError `refused` */
+/**
+ * Returns the current AWS credentials.
+ * @throws EngineError `refused` if there are none
+ */
 export type FindCredentials = (signal: AbortSignal) => Promise<Credentials>;
 
 type Context = Pick<DriverContext<Ec2Options, Ec2Engine>, 'options' | 'engine' | 'secret'>;
 
-/** The secrets that the pool names, or else what AWS's own tools would find on this member. */
+/**
+ * Returns the source of a pool's credentials: the secrets that the pool names, or else what AWS's own tools would find
+ * on this member.
+ */
 export function chooseCredentials(context: Context): FindCredentials {
   const find = fromSecrets(context) ?? fromMember(context);
   return async (signal) => {
@@ -49,7 +55,7 @@ function fromSecrets(context: Context): (() => Promise<Credentials>) | null {
   });
 }
 
-/** The provider keeps credentials, and renews them before they expire. */
+/** Returns a source that uses AWS's default provider, which caches credentials and renews them before they expire. */
 function fromMember({ options: { region }, engine: { profile } }: Context): () => Promise<Credentials> {
   let provider: (() => Promise<Credentials>) | undefined;
   return async () => {

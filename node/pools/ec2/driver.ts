@@ -8,10 +8,10 @@ import { Instances } from './instances.ts';
 import { Inventory } from './inventory.ts';
 import { describePlacement, Launcher } from './launcher.ts';
 
-/** All users of an account share its rate of requests. */
+/** The shortest time between two lists. All users of an AWS account share its limit on the rate of requests. */
 const LIST_INTERVAL_MS = 5_000;
 
-/** Starts single instances, which terminate when their worker ends. */
+/** Opens a driver that starts single EC2 instances, which terminate when their worker ends. */
 export function openDriver(
   context: DriverContext<Ec2Options, Ec2Engine>,
   clock: Clock = { now: () => performance.now(), sleep },
@@ -32,7 +32,7 @@ export function openDriver(
       await instances.describe({ name: request.name }, signal);
       const { placements } = launcher;
       const [first] = placements;
-      // Each type and each subnet once: all pairs would exceed the rate of requests.
+      // The dry runs cover each type and each subnet, but not all pairs, which would exceed the rate limit.
       const tried = placements.filter(({ type, subnet }) => type === first?.type || subnet === first?.subnet);
       for (const placement of tried) {
         await launcher.awaitTurn(signal);

@@ -41,7 +41,10 @@ export class Ec2Api {
     this.#url = new URL(endpoint ?? `https://${awsHost('ec2', region)}`);
   }
 
-  /** @throws EngineError, which is an `Ec2Error` if EC2 has named a code */
+  /**
+   * Calls an action of the API, and returns the root element of the answer.
+   * @throws EngineError, which is an `Ec2Error` if EC2 has named a code
+   */
   async call(action: string, parameters: Ec2Parameters, signal: AbortSignal): Promise<XmlElement> {
     const backoff = new Backoff(Math.random, THROTTLED_PAUSES);
     for (;;) {
@@ -80,13 +83,16 @@ export class Ec2Api {
     if (code === undefined || !/^[\w.]{1,100}$/.test(code)) {
       throw new EngineError('unreachable', `${this.#url.host} answered ${action} with ${status}, but not as EC2 does`);
     }
-    // Messages may quote the request.
+    // EC2's error messages may quote the request, including its secrets.
     const secrets = [credentials.sessionToken, parameters['UserData']].filter((secret) => secret !== undefined);
     throw new Ec2Error(status, code, hideSecrets(textAt(error, 'Message') ?? '', secrets).slice(0, MESSAGE_LENGTH));
   }
 }
 
-/** Another instance type or zone may still work. Quotas apply to families of types. */
+/**
+ * The error codes after which another instance type or zone may still work. Quotas are among them, because they apply
+ * to families of types.
+ */
 const SHORTAGES = new Set([
   'InsufficientInstanceCapacity',
   'InsufficientCapacity',
@@ -103,7 +109,7 @@ const SHORTAGES = new Set([
   'VolumeLimitExceeded',
   'MaxIOPSLimitExceeded',
   'NetworkInterfaceLimitExceeded',
-  // A zone does not offer the type.
+  // This code means that a zone does not offer the type.
   'Unsupported',
 ]);
 const THROTTLES = new Set([
@@ -122,13 +128,13 @@ export class Ec2Error extends EngineError {
     this.code = code;
   }
 
-  /** Such a request has had no effect, but is worth repeating. */
+  /** Whether EC2 throttled the request, which then had no effect and is worth repeating. */
   get isThrottled(): boolean {
     return THROTTLES.has(this.code);
   }
 }
 
-/** The code comes first, because EC2 reports a lack of capacity with status 500. */
+/** Classifies an error of EC2. The code takes precedence, because EC2 reports a lack of capacity with status 500. */
 function kindOf(status: number, code: string): EngineError['kind'] {
   if (SHORTAGES.has(code) || THROTTLES.has(code)) return 'shortage';
   return status < 400 || status >= 500 || status === 408 ? 'unreachable' : 'refused';

@@ -9,7 +9,7 @@ const PAGE_LENGTH = 500;
 const PAGES_MAX = 200;
 const MACHINE_TAG = 'quorate:machine';
 
-/** Undefined leaves the choice to the launch template or to EC2. */
+/** The type and subnet of an instance. An undefined value leaves the choice to the launch template or to EC2. */
 export interface Placement {
   readonly type: string | undefined;
   readonly subnet: string | undefined;
@@ -39,20 +39,27 @@ export class Instances {
     this.#tags = { 'quorate:cluster': owner.clusterId, 'quorate:pool': owner.pool };
   }
 
-  /** @param serial counts the different requests for this machine, from 0 */
+  /**
+   * Starts an instance for a machine.
+   * @param serial counts the different requests for this machine, from 0
+   */
   async run(request: MachineRequest, placement: Placement, serial: number, signal: AbortSignal): Promise<Instance> {
     const { name } = request;
     // Members of all versions must agree on the first token.
     const key = `${this.#owner.clusterId}/${name}${serial === 0 ? '' : `/${serial}`}`;
     const ClientToken = createHash('sha256').update(key).digest('hex');
-    const answer = await this.#api.call('RunInstances', { ...this.#launch(request, placement), ClientToken }, signal);
+    const answer = await this.#api.call(
+      'RunInstances',
+      { ...this.#launchParameters(request, placement), ClientToken },
+      signal,
+    );
     const item = elementAt(answer, 'instancesSet', 'item');
     return { id: idOf(item), name, state: 'pending', subnet: textAt(item, 'subnetId'), isTerminated: false };
   }
 
   async dryRun(request: MachineRequest, placement: Placement, signal: AbortSignal): Promise<void> {
     try {
-      await this.#api.call('RunInstances', { ...this.#launch(request, placement), DryRun: 'true' }, signal);
+      await this.#api.call('RunInstances', { ...this.#launchParameters(request, placement), DryRun: 'true' }, signal);
     } catch (error) {
       if (hasCode(error, 'DryRunOperation')) return;
       throw error;
@@ -60,11 +67,14 @@ export class Instances {
     throw new EngineError('unreachable', 'the endpoint ignored DryRun, and may have started an instance');
   }
 
-  /** Those of one machine, those with these ids, or all. EC2 lists terminated ones for about an hour. */
+  /**
+   * Lists the instances of the named machine, those with the given ids, or all of the pool. EC2 lists terminated
+   * instances for about an hour.
+   */
   async describe({ name, ids }: { name?: string; ids?: readonly string[] }, signal: AbortSignal): Promise<Instance[]> {
     const tags = Object.entries({ ...this.#tags, ...(name !== undefined && { [MACHINE_TAG]: name }) });
     const filters = numbered('Filter', tags, ([key, value]) => ({ '.Name': `tag:${key}`, '.Value.1': value }));
-    // EC2 refuses ids together with the length of a page.
+    // EC2 refuses a request that has both ids and a page size.
     const extent = ids ? numbered('InstanceId', ids, (id) => ({ '': id })) : { MaxResults: String(PAGE_LENGTH) };
     const found = new Map<string, Instance>();
     let NextToken: string | undefined;
@@ -90,7 +100,7 @@ export class Instances {
     }
   }
 
-  #launch(request: MachineRequest, { type, subnet }: Placement): Ec2Parameters {
+  #launchParameters(request: MachineRequest, { type, subnet }: Placement): Ec2Parameters {
     const { options, settings } = this.#owner;
     const { launchTemplate, securityGroups = [], spot = false } = options;
     const templateField = /^lt-[0-9a-f]{8,17}$/.test(launchTemplate ?? '') ? 'LaunchTemplateId' : 'LaunchTemplateName';
@@ -122,7 +132,7 @@ export class Instances {
   }
 }
 
-/** A list as the Query API writes it: `Filter.1.Name`, `Filter.2.Name`. */
+/** Encodes a list as parameters of the Query API, such as `Filter.1.Name` and `Filter.2.Name`. */
 function numbered<T>(prefix: string, items: readonly T[], fieldsOf: (item: T) => Ec2Parameters): Ec2Parameters {
   return Object.fromEntries(
     items.flatMap((item, index) =>
@@ -131,7 +141,10 @@ function numbered<T>(prefix: string, items: readonly T[], fieldsOf: (item: T) =>
   );
 }
 
-/** A missing list is not an empty one: that would declare all machines gone. */
+/**
+ * Returns the items of a list in an answer. A missing list is an error, because treating it as empty would declare all
+ * machines gone.
+ */
 function itemsOf(parent: XmlElement, list: string): readonly XmlElement[] {
   const items = elementAt(parent, list)?.children;
   if (items === undefined) throw new EngineError('unreachable', `the answer of EC2 has no ${list}`);

@@ -6,17 +6,23 @@ import type { Instance, Instances } from './instances.ts';
 export const LISTED_WITHIN_MS = 60_000;
 
 /**
- * The instances of a pool. While a zone is disrupted, EC2 answers only lists that name instances of other zones. The
- * known instances are then asked for by subnet, provided that the pool can have no others.
+ * Lists the instances of a pool. While a zone is disrupted, EC2 answers only requests that name instances of other
+ * zones. The inventory then asks for the known instances subnet by subnet, provided that the pool can have no others.
  */
 export class Inventory {
   readonly #instances: Instances;
   readonly #now: () => number;
-  /** By id. Null until EC2 has listed all instances. */
+  /** The instances of the last list, by id. Null until EC2 has listed all instances once. */
   #known: Map<string, Instance> | null = null;
-  /** By machine: the requests that the last complete list may lack. Without an instance, the outcome is unknown. */
+  /**
+   * The requests that the last complete list may not reflect, by machine name. An entry without an instance has an
+   * unknown outcome.
+   */
   readonly #requests = new Map<string, { readonly at: number; readonly instance: Instance | undefined }>();
-  /** EC2 keeps terminated instances in its list. Those that were stopped here are left out, so their records can go. */
+  /**
+   * The ids of the instances that this driver has stopped. EC2 keeps listing terminated instances, so `list` omits
+   * these to let their records be deleted.
+   */
   #stopped = new Set<string>();
   #disrupted = new Set<string | undefined>();
 
@@ -59,7 +65,7 @@ export class Inventory {
     return all;
   }
 
-  /** An instance for which EC2 does not answer keeps its last state. */
+  /** Refreshes the known instances subnet by subnet. An instance for which EC2 does not answer keeps its last state. */
   async #listKnown(known: Map<string, Instance>, signal: AbortSignal): Promise<readonly Instance[]> {
     for (const { instance } of this.#requests.values()) {
       if (instance !== undefined && !known.has(instance.id)) known.set(instance.id, instance);
@@ -71,7 +77,7 @@ export class Inventory {
         const ids = instances.map(({ id }) => id);
         for (const instance of await this.#instances.describe({ ids }, signal)) known.set(instance.id, instance);
       } catch (error) {
-        // An id may also be too new for EC2 to know it.
+        // Other errors of EC2 than those of its servers are ignored, because an id may be too new for EC2 to know it.
         if (!(error instanceof Ec2Error)) throw error;
         if (!isServerError(error)) continue;
         disrupted.add(subnet);

@@ -9,7 +9,10 @@ import { type Inventory, LISTED_WITHIN_MS } from './inventory.ts';
 
 const AVOIDED_MS = 3 * 60_000;
 const PLACEMENTS_PER_START = 5;
-/** By default, EC2 admits five requests for instances at once, and then two a second. One is left for uneven delays. */
+/**
+ * By default, EC2 admits five requests for instances at once, and then two a second. The burst is one lower to allow
+ * for uneven delays.
+ */
 const LAUNCH_RATE = { everyMs: 500, burst: 4 } as const;
 
 /** An earlier request for a machine, which may have started an instance. */
@@ -23,12 +26,14 @@ interface LauncherDependencies extends Clock {
 }
 
 /**
- * Chooses the type and subnet of each instance, and starts at most one for a machine. A client token stays bound to its
- * request even after a lack of capacity, so each placement needs its own, and protects no other. A request whose outcome
- * is unknown is therefore repeated only as it was, and not at all if its placement is unknown.
+ * Chooses the type and subnet of each instance, and starts at most one instance for a machine.
+ *
+ * A client token stays bound to its request even after a lack of capacity. Each placement therefore needs its own
+ * token, which does not prevent a duplicate in another placement. So a request with an unknown outcome is repeated only
+ * unchanged, and not at all if its placement is unknown.
  */
 export class Launcher {
-  /** In the order of preference. */
+  /** All combinations of instance type and subnet, in the order of preference. */
   readonly placements: readonly Placement[];
   readonly #dependencies: LauncherDependencies;
   readonly #failedAt = new Map<Placement, number>();
@@ -78,7 +83,10 @@ export class Launcher {
     }
   }
 
-  /** Placements that have failed recently come last, the oldest first, so that the pool notices when one recovers. */
+  /**
+   * Returns the rank of a placement; the lowest is tried first. Placements that have failed recently come last, the
+   * oldest failure first, so that the pool notices when one recovers.
+   */
   #rank(placement: Placement): number {
     if (this.#dependencies.inventory.isDisrupted(placement.subnet)) return Infinity;
     const failedAt = this.#failedAt.get(placement) ?? -Infinity;

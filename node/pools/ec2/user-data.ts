@@ -3,22 +3,22 @@ import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
 import { FIND_SCOPE, workerScript } from '../worker-script.ts';
 
-/** The limit of EC2, before the encoding. */
+/** EC2's limit on the size of user data before base64 encoding. */
 const USER_DATA_BYTES = 16 * 1024;
 
 /**
- * Runs the set-up and the worker, and then powers off, which terminates the instance. Both run in another shell, so
- * that no syntax error, `exit`, `exec` or `trap` of the set-up can prevent that. A watchdog ends a set-up that hangs,
- * since the cluster may be gone.
+ * Returns the script that runs the set-up and the worker, and then powers off, which terminates the instance. Both run
+ * in another shell, so that no syntax error, `exit`, `exec` or `trap` of the set-up can prevent the power-off. A
+ * watchdog ends a set-up that hangs, since the cluster may be gone.
  */
 export function userData(
   request: MachineRequest,
   { setup = '', program = ['quorate'] }: Ec2Options,
   startTimeoutMs: number,
 ): string {
-  // Also without `spot`, because a launch template may ask for a spot instance.
+  // The flag is passed even without the option `spot`, because a launch template may ask for a spot instance.
   const workerArguments = [...request.workerArguments, '--spot', 'aws'];
-  // Not in /tmp, which some images keep in memory.
+  // The data folder is not in /tmp, which some images keep in memory.
   const worker = workerScript(
     { ...request, workerArguments },
     {
@@ -34,7 +34,7 @@ export function userData(
     // A scope gets its own TERM, and a second one would end the worker at once.
     `trap '[ -n "$quorate_scope" ] || kill "$!"; wait "$!"; exit' HUP INT TERM`,
     'trap exit ALRM',
-    // cloud-init sets none.
+    // cloud-init does not set HOME.
     'export HOME="${HOME:-/root}"',
     `(sleep ${Math.ceil(startTimeoutMs / 1000)} && kill -s ALRM $$) >/dev/null 2>&1 &`,
     'quorate_watchdog=$!',

@@ -12,28 +12,37 @@ import { splitAddress, startOverSsh } from './start-over-ssh.ts';
 
 type Context = DriverContext<FleetingOptions, FleetingEngine>;
 
-/** As often as gitlab-runner asks while it expects a change. */
+/** The time between two lists, which is what gitlab-runner uses while it expects a change. */
 const LIST_INTERVAL_MS = 2000;
 const ADDRESS_CALLS = 8;
 
-/** The protocol has only states, and no reasons. */
+// These are state codes of the plugins' protocol, like `DELETING` and `DELETED`.
+const CREATING = 0;
+const CREATION_TIMED_OUT = 4;
+const SUSPENDING = 5;
+const SUSPENDED = 6;
+const RESUMING = 7;
+
+/** The machine state for each state code of the protocol. The protocol gives no reasons, so the messages are fixed. */
 const STATES: Readonly<Record<number, Pick<EngineMachine, 'state' | 'message'>>> = {
-  0: { state: 'pending' },
+  [CREATING]: { state: 'pending' },
   [DELETING]: { state: 'stopping', message: 'the instance is being deleted' },
   [DELETED]: { state: 'ended', message: 'the instance was deleted' },
-  4: { state: 'ended', message: 'the plugin reports a timeout' },
-  5: { state: 'ended', message: 'the instance is being suspended' },
-  6: { state: 'ended', message: 'the instance is suspended' },
-  7: { state: 'pending' },
+  [CREATION_TIMED_OUT]: { state: 'ended', message: 'the plugin reports a timeout' },
+  [SUSPENDING]: { state: 'ended', message: 'the instance is being suspended' },
+  [SUSPENDED]: { state: 'ended', message: 'the instance is suspended' },
+  [RESUMING]: { state: 'pending' },
 };
 
 /**
- * The start of a plugin can replace the group's SSH key. So the drivers of one engine, which overlap during a dry run
- * and a change of the settings, share a plugin.
+ * The group of each engine, with the drivers that use it. Starting a plugin can replace the group's SSH key. The
+ * drivers of one engine, which overlap during a dry run and a change of the settings, therefore share a plugin.
  */
 const GROUPS = new WeakMap<FleetingEngine, { readonly group: Group; readonly drivers: Set<Driver> }>();
 
-/** Resizes an instance group through one of GitLab's plugins: docs/operations/pools/fleeting.md. */
+/**
+ * Opens a driver that resizes an instance group through one of GitLab's plugins. See docs/operations/pools/fleeting.md.
+ */
 export function openDriver(context: Context, now: () => number = () => performance.now()): Driver {
   const { pool, options, engine } = context;
   if (engine.pool !== pool) {
@@ -49,13 +58,13 @@ export function openDriver(context: Context, now: () => number = () => performan
 class FleetingDriver implements Driver {
   readonly isAnonymous = true;
   readonly listIntervalMs = LIST_INTERVAL_MS;
-  /** A start may wait for an earlier increase. */
+  /** Twice the time limit of a call, because a start may wait for an earlier increase. */
   readonly startCallMs = 2 * CALL_MS;
   readonly startWorker?: NonNullable<Driver['startWorker']>;
   readonly #context: Context;
   readonly #group: Group;
   readonly #drivers: Set<Driver>;
-  /** Of the instances in the last list. */
+  /** The addresses of the instances in the last list, by id. */
   #addresses = new Map<string, readonly string[]>();
 
   constructor(context: Context, now: () => number) {
@@ -94,7 +103,7 @@ class FleetingDriver implements Driver {
       return { id, name: null, ...state, ...(addresses.length > 0 && { addresses }) };
     };
     const all = await this.#call(signal, (caller) => group.list(caller));
-    // Plugins may list deleted instances for long. Only the end of one that was listed before is news.
+    // Plugins may list deleted instances for a long time, so a deleted one is reported only if it was listed before.
     const isNews = (id: string): boolean => this.#addresses.has(id) && !group.isRemoved(id);
     const instances = Readable.from(all.filter(({ id, state }) => state !== DELETED || isNews(id)));
     const machines = (await instances.map(describe, { concurrency: ADDRESS_CALLS }).toArray()) as EngineMachine[];
@@ -118,7 +127,10 @@ class FleetingDriver implements Driver {
     await startOverSsh({ ...target, ssh: this.#context.engine.ssh }, request, signal);
   }
 
-  /** One instance without addresses must not hide the others. The next list asks again. */
+  /**
+   * Returns the addresses of an instance, or none after an error, so that one instance cannot fail the whole list. The
+   * next list asks again.
+   */
   async #askAddresses(id: string, signal: AbortSignal): Promise<readonly string[]> {
     try {
       const { access } = await this.#call(signal, (caller) => this.#group.accessTo(id, caller));

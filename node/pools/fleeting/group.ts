@@ -13,6 +13,7 @@ export const DELETED = 3;
 
 const { update, increase, decrease, connectInfo } = InstanceGroup.method;
 
+/** A running plugin, with the id and largest size of its group, and the credentials that it was started with. */
 export interface Session {
   readonly plugin: Plugin;
   readonly id: string;
@@ -22,7 +23,7 @@ export interface Session {
 
 export interface Caller {
   readonly credentials: string | undefined;
-  /** Drops a call that waits for its turn. One that the plugin has received continues. */
+  /** Cancels a call that waits for its turn. A call that the plugin has already received continues. */
   readonly signal: AbortSignal;
 }
 
@@ -31,7 +32,10 @@ export interface GroupDependencies {
   readonly now: () => number;
 }
 
-/** Of the request for a machine. `failed`: the plugin has answered with an error, which may hide a success. */
+/**
+ * The outcome of the request for a machine. `failed` means that the plugin answered with an error, which may hide a
+ * success.
+ */
 type Outcome =
   | { readonly kind: 'notSent' | 'accepted' }
   | { readonly kind: 'failed' | 'unknown'; readonly at: number; readonly message: string };
@@ -62,13 +66,16 @@ export class Group {
     return this.#removedAt.has(id);
   }
 
-  /** Never replaces a running plugin. @returns no `size` if that has other credentials */
+  /**
+   * Returns the plugin's session and the size of the group. A running plugin is never replaced: if it has other
+   * credentials than the caller, `size` is missing.
+   */
   async inspect(caller: Caller): Promise<Session & { readonly size?: number }> {
     const session = this.#running ?? (await this.#turns.run(async () => this.#running ?? this.#connect(caller)));
     return session.credentials === caller.credentials ? { ...session, size: sizeOf(await this.list(caller)) } : session;
   }
 
-  /** An increase can take minutes. Meanwhile this is the list that came before it. */
+  /** Lists the instances. During an increase, which can take minutes, it returns the list from before the increase. */
   async list(caller: Caller): Promise<readonly Instance[]> {
     if (this.#isGrowing) return this.#instances;
     return Promise.race([
@@ -77,14 +84,17 @@ export class Group {
     ]);
   }
 
-  /** An increase has no idempotency key, so one that had no answer is never sent again. */
+  /**
+   * Adds an instance for a machine. An increase has no idempotency key, so one that got no answer is never sent again.
+   */
   async grow({ name, isRepeated }: MachineRequest, caller: Caller): Promise<void> {
     const now = this.#dependencies.now();
     const unknown = { kind: 'unknown', at: now, message: `an earlier request for ${name} had no answer` } as const;
     const earlier: Outcome = this.#outcomes.get(name) ?? (isRepeated ? unknown : { kind: 'notSent' });
     this.#outcomes.set(name, earlier);
     if (earlier.kind === 'accepted') return;
-    if ('at' in earlier && now - earlier.at < LISTED_WITHIN_MS) throw new EngineError('unreachable', earlier.message);
+    const isInDoubt = earlier.kind === 'failed' || earlier.kind === 'unknown';
+    if (isInDoubt && now - earlier.at < LISTED_WITHIN_MS) throw new EngineError('unreachable', earlier.message);
     if (earlier.kind === 'unknown') throw new EngineError('shortage', `${earlier.message}, and no instance has come`);
 
     if (this.#batch === null) {
@@ -104,7 +114,10 @@ export class Group {
     this.#removedAt.set(id, now());
   }
 
-  /** It needs no turn. @returns also a private folder that is removed with the plugin */
+  /**
+   * Returns how to log in to an instance, and a private folder that is removed with the plugin. A running plugin is
+   * asked without waiting for a turn.
+   */
   async accessTo(id: string, caller: Caller): Promise<{ readonly access: Access; readonly folder: string }> {
     const { plugin } = this.#running ?? (await this.#turns.run(() => this.#connect(caller)));
     return { access: await plugin.call(connectInfo, { id }, caller.signal), folder: plugin.process.folder };
@@ -140,7 +153,9 @@ export class Group {
     return this.#instances;
   }
 
-  /** @returns the reason for the machines that were not accepted */
+  /**
+   * Grows the group by the machines of one batch, and returns the reason to report for those that were not accepted.
+   */
   async #increase(signals: ReadonlyMap<string, AbortSignal>, credentials: string | undefined): Promise<string> {
     const { signal } = this.#closed;
     let session: Session;
@@ -151,22 +166,22 @@ export class Group {
       this.#batch = null;
     }
     const { plugin, id, maxSize } = session;
-    // Otherwise a full group gives an error that looks like an unknown outcome.
+    // The request is capped, because a full group would give an error that looks like an unknown outcome.
     const room = maxSize > 0 ? Math.max(0, maxSize - sizeOf(this.#instances)) : Infinity;
     const names = [...signals].flatMap(([name, { aborted }]) => (aborted ? [] : [name])).slice(0, room);
     const full = `the group ${id} has its largest size, ${maxSize}`;
     if (names.length === 0) return full;
-    const doubt = (kind: 'failed' | 'unknown', message: string): void => {
+    const markInDoubt = (kind: 'failed' | 'unknown', message: string): void => {
       for (const name of names) this.#outcomes.set(name, { kind, at: this.#dependencies.now(), message });
     };
-    doubt('unknown', 'Increase of the plugin has not answered');
+    markInDoubt('unknown', 'Increase of the plugin has not answered');
     this.#isGrowing = true;
     try {
       const { count } = await plugin.call(increase, { count: names.length }, signal);
       for (const [at, name] of names.entries()) this.#outcomes.set(name, { kind: at < count ? 'accepted' : 'notSent' });
       return count < names.length ? `the group ${id} did not grow` : full;
     } catch (error) {
-      doubt(plugin.isUsable ? 'failed' : 'unknown', (error as EngineError).message);
+      markInDoubt(plugin.isUsable ? 'failed' : 'unknown', (error as EngineError).message);
       throw error;
     } finally {
       this.#isGrowing = false;

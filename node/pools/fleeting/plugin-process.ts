@@ -15,15 +15,16 @@ const LINE_LENGTH = 1000;
 const LOG_LINES_PER_MINUTE = 60;
 const MINUTE_MS = 60_000;
 
-/** Without these a plugin prints a hint and exits. The value is the same everywhere, and no secret. */
+/** The variables without which a plugin prints a hint and exits. The value is the same everywhere, and is no secret. */
 const HANDSHAKE_VARIABLES = {
   FLEETING_INSTANCE_GROUP_PLUGIN: '4c6410b1-cb78-4962-8c76-ab936d0ea908',
   PLUGIN_PROTOCOL_VERSIONS: '0',
 };
 
 /**
- * A plugin does not notice the end of its parent. So a second process in its group waits for the end of the standard
- * input, which comes when the plugin exits or the node dies in any way, and then removes the folder and the group.
+ * The script that starts a plugin. A plugin does not notice the end of its parent, so a second process in its process
+ * group waits for the end of the standard input. That comes when the plugin exits or the node dies in any way. The
+ * watcher then removes the folder and kills the process group.
  */
 const WATCHED = `exec 3<&0
 (read -r line <&3; rm -rf "$1"; kill -s KILL 0) >/dev/null 2>&1 &
@@ -32,23 +33,26 @@ exec "$0" </dev/null 3<&-`;
 export interface PluginLaunch {
   readonly program: string;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Masked in all that the plugin says. */
+  /** The texts to mask in the plugin's log and error messages. */
   readonly secrets: readonly string[];
   readonly logger: Logger;
 }
 
 export interface PluginProcess {
   readonly socket: string;
-  /** Private, and removed with the process. */
+  /** A private folder that is removed when the process ends. */
   readonly folder: string;
   hasEnded(): boolean;
   kill(): Promise<void>;
 }
 
-/** Starts a plugin and reads its handshake. @throws EngineError `refused` */
+/**
+ * Starts a plugin and reads its handshake.
+ * @throws EngineError `refused`
+ */
 export async function startPluginProcess(launch: PluginLaunch, signal: AbortSignal): Promise<PluginProcess> {
   const { program, secrets } = launch;
-  // The pool's own folder can be too long for the path of a socket.
+  // The pool's own folder is not used, because its path can be too long for a socket.
   const folder = await mkdtemp(join(tmpdir(), 'quorate-plugin-'));
   const env = { ...launch.env, ...HANDSHAKE_VARIABLES, PLUGIN_UNIX_SOCKET_DIR: folder };
   const child = spawn('/bin/sh', ['-c', WATCHED, program, folder], { env, detached: true });
@@ -73,7 +77,10 @@ export async function startPluginProcess(launch: PluginLaunch, signal: AbortSign
   throw new EngineError('refused', hideSecrets(`${program} ${what}`, secrets));
 }
 
-/** @returns a function that returns the last line */
+/**
+ * Copies the plugin's log to the member's, at a limited rate.
+ * @returns a function that returns the plugin's last line
+ */
 function forwardLog(child: ChildProcessWithoutNullStreams, { logger, secrets }: PluginLaunch): () => string {
   let last = '';
   let minute = { since: -Infinity, lines: 0 };

@@ -13,7 +13,10 @@ import { hideSecrets } from '../engine-output.ts';
 import { type PluginLaunch, type PluginProcess, startPluginProcess } from './plugin-process.ts';
 import { type Group, InstanceGroup, type SetupSchema } from './protocol/gen/instance_group_pb.js';
 
-/** Some plugins answer only when the instance runs, and only their process has its key. */
+/**
+ * The time limit of a call. It is long because some plugins answer only when the instance runs, and only their process
+ * has the instance's key.
+ */
 export const CALL_MS: number = 10 * 60_000;
 const MAX_ANSWERS = 100_000;
 const MESSAGE_LENGTH = 2000;
@@ -33,7 +36,10 @@ export class Plugin {
     this.#client = new Client(`unix:${process.socket}`, credentials.createInsecure(), { 'grpc.enable_http_proxy': 0 });
   }
 
-  /** @throws EngineError `refused`: nothing was asked of the group yet */
+  /**
+   * Starts and initialises a plugin.
+   * @throws EngineError `refused`, because nothing was asked of the group yet
+   */
   static async start(
     launch: PluginLaunch,
     setup: MessageInitShape<typeof SetupSchema>,
@@ -52,7 +58,10 @@ export class Plugin {
     return !this.#isKilled && !this.process.hasEnded();
   }
 
-  /** @throws EngineError `unreachable`: a plugin does not say whether a call that failed had an effect */
+  /**
+   * Calls a unary method of the plugin.
+   * @throws EngineError `unreachable`, because a plugin does not say whether a failed call had an effect
+   */
   async call<Input extends DescMessage, Output extends DescMessage>(
     method: Method<Input, Output>,
     request: MessageInitShape<Input>,
@@ -63,7 +72,9 @@ export class Plugin {
     return answer;
   }
 
-  /** All answers or none. On the wire, a unary call is a stream with one answer. */
+  /**
+   * Calls a method, and returns all of its answers or throws. On the wire, a unary call is a stream with one answer.
+   */
   async stream<Input extends DescMessage, Output extends DescMessage>(
     method: Method<Input, Output>,
     request: MessageInitShape<Input>,
@@ -84,7 +95,10 @@ export class Plugin {
     signal.addEventListener('abort', cancel);
     try {
       const answers: MessageShape<Output>[] = [];
-      for await (const answer of call) if (answers.push(answer as MessageShape<Output>) > MAX_ANSWERS) cancel();
+      for await (const answer of call) {
+        answers.push(answer as MessageShape<Output>);
+        if (answers.length > MAX_ANSWERS) cancel();
+      }
       return answers;
     } catch (error) {
       const { code, details, message } = error as Partial<ServiceError>;
@@ -97,7 +111,10 @@ export class Plugin {
     }
   }
 
-  /** `Shutdown` is never called: it can delete the group's key, which the plugin of another member may use by then. */
+  /**
+   * Kills the plugin without calling `Shutdown`. That method can delete the group's key, which the plugin of another
+   * member may use by then.
+   */
   async kill(): Promise<void> {
     this.#isKilled = true;
     this.#client.close();

@@ -8,7 +8,7 @@ import { runProgram } from '../run-program.ts';
 import { FIND_SCOPE, workerScript } from '../worker-script.ts';
 import type { Access } from './protocol/gen/instance_group_pb.js';
 
-/** A plugin does not know the host keys of its machines, whose addresses are used again. */
+/** The options of `ssh`. Host keys are not checked, because a plugin does not know them and addresses are reused. */
 const SSH_OPTIONS = [
   'BatchMode=yes',
   'IdentitiesOnly=yes',
@@ -29,7 +29,7 @@ export interface SshTarget {
   readonly folder: string;
 }
 
-/** Some plugins append a port to an address. */
+/** Splits an address into its host and the port that some plugins append. */
 export function splitAddress(address: string): { readonly host: string; readonly port: string | undefined } {
   const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(address) ?? [];
   return { host: bracketed ?? plain ?? address, port };
@@ -64,7 +64,10 @@ export async function startOverSsh(target: SshTarget, request: MachineRequest, s
   }
 }
 
-/** The braces keep a script that was cut off from running. `printf` is built in, so no process shows the token. */
+/**
+ * Returns the script that starts the worker. Its braces keep a truncated copy from running. `printf` is built into the
+ * shell, so the token appears in no list of processes.
+ */
 function scriptOf(request: MachineRequest, program: readonly string[]): string {
   const name = quote(request.name);
   const quorate = quote(program[0] ?? '');

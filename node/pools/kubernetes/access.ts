@@ -13,26 +13,30 @@ export interface Access {
   readonly ca?: string | undefined;
   readonly token?: string | undefined;
   readonly clientCertificate?: { readonly cert: string; readonly key: string } | undefined;
-  /** For pools that name none. */
+  /** The namespace for pools that name none. */
   readonly namespace?: string | undefined;
   /** Whether the proxy of the member's environment must not be used. */
   readonly isDirect?: true;
 }
 
-/** It is read for each request, because tokens and certificates are rotated. */
+/** A source of credentials. It is read for each request, because tokens and certificates are rotated. */
 export interface AccessSource {
   read(signal: AbortSignal): Promise<Access>;
-  /** The server has refused the credentials. */
+  /** Discards cached credentials after the server has refused them. */
   forget?(): void;
 }
 
-/** The server of a pool gets only the pool's token, never the credentials of the member. */
+/**
+ * Returns the access to the server that a pool names, or null if it names none. That server gets only the pool's token,
+ * never the credentials of the member.
+ */
 export function accessOfPool(context: DriverContext<KubernetesOptions, KubernetesEngine>): AccessSource | null {
   const { server, serverCa, tokenSecret } = context.options;
   if (server === undefined || tokenSecret === undefined) return null;
   return { read: async () => ({ server, ca: serverCa, token: (await context.secret(tokenSecret)).trim() }) };
 }
 
+/** Returns the access of the service account of the Pod that this member runs in. */
 export function accessOfServiceAccount(env: NodeJS.ProcessEnv, folder = SERVICE_ACCOUNT_FOLDER): AccessSource {
   const read = (name: string): Promise<string> => readCredentialFile(join(folder, name));
   return {

@@ -36,7 +36,7 @@ function accessOfEngine({ kubeconfig, context }: KubernetesEngine): AccessSource
   return accessOfServiceAccount(process.env);
 }
 
-/** Each machine is a Pod without a controller. It needs the verbs `create`, `list` and `delete`. */
+/** Runs each machine as a Pod without a controller. The driver needs the verbs `create`, `list` and `delete`. */
 class KubernetesDriver implements Driver {
   readonly #api: PodsApi;
   readonly #context: Context;
@@ -49,7 +49,7 @@ class KubernetesDriver implements Driver {
   async check(request: MachineRequest, signal: AbortSignal): Promise<string> {
     const created = await this.#create(request, { dryRun: 'All' }, signal);
     await this.#find(request.name, signal);
-    // Rights are checked before the Pod is looked up.
+    // Kubernetes checks rights before it looks up the Pod, so a missing Pod is enough to test deletion.
     const body = { dryRun: ['All'] };
     await this.#api.send({ method: 'DELETE', name: request.name, body, expected: ['NotFound'] }, deletedPod, signal);
     const where = created === null ? '' : ` in the namespace ${created.metadata.namespace}`;
@@ -77,7 +77,7 @@ class KubernetesDriver implements Driver {
     await this.#api.send({ method: 'DELETE', name: found.name, body, expected }, deletedPod, signal);
   }
 
-  /** @returns null if a Pod of that name exists */
+  /** Creates the Pod of a machine. Returns null if a Pod of that name already exists. */
   #create(request: MachineRequest, extra: Readonly<Record<string, string>>, signal: AbortSignal) {
     const query = { fieldValidation: 'Strict', ...extra };
     const body = workerPod(this.#context, request);

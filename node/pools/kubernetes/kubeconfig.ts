@@ -8,7 +8,7 @@ import { type Access, type AccessSource, readCredentialFile } from './access.ts'
 const PLUGIN_MS = 20_000;
 /** The answer of a plugin is replaced this long before it expires. */
 const RENEW_BEFORE_MS = 60_000;
-/** Ignoring one of these would connect in another way, or as another user, than kubectl does. */
+/** The settings that are refused. Ignoring one would connect in another way, or as another user, than kubectl does. */
 const UNSUPPORTED = [
   'insecure-skip-tls-verify',
   'tls-server-name',
@@ -47,7 +47,10 @@ const pluginAnswer = z.object({
 
 type Credentials = Pick<Access, 'token' | 'clientCertificate'>;
 
-/** Messages name fields but no values, because the file and the output of its plugin contain credentials. */
+/**
+ * Reads the access from a kubeconfig file. Error messages name fields but no values, because the file and the output of
+ * its plugin contain credentials.
+ */
 export class Kubeconfig implements AccessSource {
   readonly #path: string;
   readonly #context: string | undefined;

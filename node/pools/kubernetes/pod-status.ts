@@ -4,9 +4,9 @@ import { lastError } from '../engine-output.ts';
 import { WORKER_CONTAINER } from './worker-pod.ts';
 
 const MESSAGE_LENGTH = 1000;
-/** Every Pod waits for these reasons for a moment. */
+/** The reasons for which every Pod waits for a moment. */
 const ORDINARY_WAITS = new Set(['ContainerCreating', 'PodInitializing']);
-/** The kubelet keeps trying, but only another Pod could succeed. */
+/** The reasons for which the kubelet keeps trying, although only another Pod could succeed. */
 const ENDLESS_WAITS = new Set(['InvalidImageName', 'ErrImageNeverPull']);
 
 const explained = z.object({ reason: z.string().nullish(), message: z.string().nullish() });
@@ -41,6 +41,7 @@ export const pod = z.object({
 type Pod = z.output<typeof pod>;
 type Status = Pod['status'];
 
+/** Converts a Pod to a machine, with the reason why it waits or has ended. */
 export function machineOf({ metadata, status }: Pod): EngineMachine {
   const message = reasonOf(status)?.trim().slice(0, MESSAGE_LENGTH);
   const state = metadata.deletionTimestamp ? 'stopping' : stateOf(status);
@@ -58,8 +59,8 @@ export function machineOf({ metadata, status }: Pod): EngineMachine {
 function stateOf(status: Status): EngineMachine['state'] {
   const { phase = 'Pending', containerStatuses } = status;
   if (phase === 'Succeeded' || phase === 'Failed') return 'ended';
-  // An injected container keeps the phase from changing. Without one the phase follows soon, and an eviction's reason
-  // is published only then.
+  // An injected container keeps the phase from changing after the worker has ended. Without such a container it is
+  // better to wait: the phase follows soon, and the reason of an eviction is published only then.
   if (endedWorkerOf(status) && containerStatuses.some(({ state }) => !state?.terminated)) return 'ended';
   return phase === 'Pending' ? 'pending' : 'running';
 }
@@ -68,7 +69,10 @@ function endedWorkerOf({ containerStatuses }: Status) {
   return containerStatuses.find(({ name, state }) => name === WORKER_CONTAINER && state?.terminated);
 }
 
-/** Those that can explain the state of the Pod. Sidecars are killed after the worker, which explains nothing. */
+/**
+ * Returns the containers that can explain the state of the Pod. Once the worker has ended, that is only the worker,
+ * because sidecars are then killed.
+ */
 function containersOf(status: Status): Status['containerStatuses'] {
   const worker = endedWorkerOf(status);
   return worker ? [worker] : [...status.initContainerStatuses, ...status.containerStatuses];

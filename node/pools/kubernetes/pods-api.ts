@@ -15,7 +15,7 @@ interface PodsRequest {
   readonly name?: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: object;
-  /** The `reason` of failures that the caller handles. */
+  /** The values of `reason` of those failures that the caller handles. */
   readonly expected?: readonly string[];
   /** A text that must not appear in messages. Admission webhooks may quote the Pod. */
   readonly hidden?: string;
@@ -32,7 +32,7 @@ export class PodsApi {
     this.#namespace = namespace;
   }
 
-  /** @returns null for an expected failure */
+  /** Sends a request, and returns the checked answer, or null after an expected failure. */
   async send<T>(request: PodsRequest, schema: z.ZodType<T>, signal: AbortSignal): Promise<T | null> {
     const access = await this.#source.read(signal);
     const { status, json } = await this.#exchange(access, request, signal);

@@ -17,12 +17,15 @@ const DATA_VOLUME = 'quorate-data';
 const DATA_FOLDER = '/var/lib/quorate-worker';
 const CA_FOLDER = '/etc/quorate-worker';
 const CA_ANNOTATION = 'quorate/ca';
-/** The user of the image. */
+/** The id of the user in the worker's image. */
 const USER_ID = 10_001;
 /** A worker needs this long to end its jobs and send their logs. */
 const GRACE_SECONDS = 90;
 
-/** The Cluster Autoscaler needs no annotation: it does not evict Pods without a controller. */
+/**
+ * Keeps Karpenter from evicting the Pod. The Cluster Autoscaler needs no annotation, because it does not evict Pods
+ * without a controller.
+ */
 const DO_NOT_DISRUPT = { 'karpenter.sh/do-not-disrupt': 'true' };
 /** What the Pod Security Standard `restricted` requires. */
 const POD_SECURITY = {
@@ -33,12 +36,15 @@ const POD_SECURITY = {
 };
 const CONTAINER_SECURITY = { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
 
-/** The labels by which the Pods of a pool are found. */
+/** Returns the labels by which the Pods of a pool are found. */
 export function labelsOf({ clusterId, pool }: Context): Record<string, string> {
   return { 'quorate/cluster': labelValue(clusterId), 'quorate/pool': labelValue(pool) };
 }
 
-/** The template replaces the defaults, but not what identifies the Pod and its worker. */
+/**
+ * Builds the Pod of a machine. The pool's template overrides the defaults, but not what identifies the Pod and its
+ * worker.
+ */
 export function workerPod(context: Context, request: MachineRequest): object {
   const { metadata, spec = {} } = context.options.template ?? {};
   const { machine, lifetimeMs, startTimeoutMs } = context.settings;
@@ -56,7 +62,7 @@ export function workerPod(context: Context, request: MachineRequest): object {
     enableServiceLinks: false,
     terminationGracePeriodSeconds: GRACE_SECONDS,
     securityContext: POD_SECURITY,
-    // The worker ends by itself before this, unless it hangs.
+    // The worker ends by itself before this deadline, unless it hangs.
     ...(lifetimeMs !== undefined && { activeDeadlineSeconds: Math.ceil((lifetimeMs + startTimeoutMs) / 1000) }),
   };
   return {
@@ -127,7 +133,10 @@ function limitOf(container: unknown, resource: string): unknown {
   return ['resources', 'limits', resource].reduce((part, key) => (isObject(part) ? part[key] : undefined), container);
 }
 
-/** An emptyDir shows the free space of its node, so the worker must be told at which use its Pod is evicted. */
+/**
+ * Returns the variable that tells the worker at which disk use its Pod is evicted. The worker cannot measure that,
+ * because an emptyDir shows the free space of its node.
+ */
 function diskLimitOf({ options }: Context, limit: unknown): readonly Named[] {
   const volume = options.template?.spec?.volumes?.find(({ name }) => name === DATA_VOLUME);
   if (!limit || (volume && !volume['emptyDir'])) return [];
@@ -136,7 +145,10 @@ function diskLimitOf({ options }: Context, limit: unknown): readonly Named[] {
   return [{ name: DISK_LIMIT_VARIABLE, valueFrom: { resourceFieldRef: { resource: `limits.${DISK}` } } }];
 }
 
-/** A value can include earlier variables as $(NAME), and is plain only if they are. */
+/**
+ * Divides a container's variables into plain and secret ones. A value can include earlier variables as $(NAME), and is
+ * plain only if they are.
+ */
 function sourcesOf(env: readonly Named[]): VariableSources {
   const plain: string[] = [];
   const secret: string[] = [];
@@ -151,7 +163,7 @@ function sourcesOf(env: readonly Named[]): VariableSources {
   return { plain, secret };
 }
 
-/** As a JSON merge patch (RFC 7386): objects are merged, other values are replaced, and null removes a field. */
+/** Applies a JSON merge patch (RFC 7386): objects are merged, other values are replaced, and null removes a field. */
 function merge(base: object, patch: object): Record<string, unknown> {
   const merged = new Map<string, unknown>(Object.entries(base));
   for (const [key, value] of Object.entries(patch)) {

@@ -10,11 +10,14 @@ import type { LocalEngine } from '../engines.ts';
 import { workerScript } from '../worker-script.ts';
 import { MachineFolders } from './machine-folders.ts';
 
-/** The member's other variables may hold credentials, or settings that are not meant for a worker. */
+/**
+ * The variables that a worker inherits. The member's others may hold credentials, or settings that are not meant for a
+ * worker.
+ */
 const PASSED_VARIABLES =
   /^(PATH|HOME|USER|LOGNAME|LANG|LC_\w+|TZ|XDG_RUNTIME_DIR|NODE_EXTRA_CA_CERTS|(HTTPS?|NO)_PROXY)$/i;
 
-/** A machine uses no GPU that the member may not use. */
+/** The variables that select GPUs. A worker inherits them, so that it uses no GPU that the member may not use. */
 const GPU_VARIABLES = /_VISIBLE_DEVICES$|^(CUDA_DEVICE_ORDER|GPU_DEVICE_ORDINAL|ZE_AFFINITY_MASK)$/;
 
 /** Workers that end with this process. They outlast their driver, which is replaced when its pool changes. */
@@ -23,7 +26,10 @@ process.once('exit', () => {
   for (const child of dependent) child.kill('SIGTERM');
 });
 
-/** Machines are worker processes on this member. Each has a session of its own, so it outlives a crash of the member. */
+/**
+ * Opens a driver whose machines are worker processes on this member. Each has a session of its own, so it outlives a
+ * crash of the member.
+ */
 export function openDriver({ engine, folder, settings }: DriverContext<object, LocalEngine>): Driver {
   const folders = new MachineFolders(folder);
   const program = engine.program ?? [
@@ -33,7 +39,10 @@ export function openDriver({ engine, folder, settings }: DriverContext<object, L
     process.argv[1] ?? '',
   ];
 
-  /** A worker hides only its own data folder from sandboxes, and not that of the member around it. */
+  /**
+   * Throws if sandboxes would see the member's data folder. A worker hides only its own data folder from them, and not
+   * that of the member around it.
+   */
   function expectHiddenData(): void {
     if (process.platform !== 'linux') return;
     const shown = shownFolders({ user: 'node', dataDir: join(folder, 'machines'), added: [] });

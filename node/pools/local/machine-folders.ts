@@ -27,7 +27,10 @@ export class MachineFolders {
     this.#root = join(poolFolder, 'machines');
   }
 
-  /** Does nothing if the machine exists. @param launch gets the folder and the descriptor of the log */
+  /**
+   * Creates the folder of a machine and launches it, unless the machine exists.
+   * @param launch receives the folder and the file descriptor of the log
+   */
   async create(name: string, launch: (path: string, log: number) => Promise<void>): Promise<void> {
     const path = join(this.#root, name);
     if (this.#creating.has(name)) return;
@@ -41,7 +44,10 @@ export class MachineFolders {
     }
   }
 
-  /** It is not synced, because the process does not survive a loss of power either. */
+  /**
+   * Stores the identity of a machine's process. The file is not synced, because the process does not survive a loss of
+   * power either.
+   */
   async record(name: string, identity: ProcessIdentity | null): Promise<void> {
     await writeFile(join(this.#root, name, PROCESS_FILE), JSON.stringify(identity));
   }
@@ -52,6 +58,7 @@ export class MachineFolders {
         if (this.#creating.has(name)) return { id: name, name, state: 'pending' };
         const worker = await this.#workerOf(name);
         if (worker !== null && isAlive(worker)) return { id: name, name, state: 'running' };
+        // The message is optional, so a log that cannot be read is ignored.
         const message = await lastErrorInFile(join(this.#root, name, LOG_FILE)).catch(() => '');
         return { id: name, name, state: 'ended', ...(message !== '' && { message }) };
       }),
@@ -61,7 +68,7 @@ export class MachineFolders {
   async remove(name: string, signal: AbortSignal): Promise<void> {
     const path = join(this.#root, name);
     await end(await this.#workerOf(name), signal);
-    // A worker that was killed has left its runner process.
+    // A worker that was killed has left its runner process behind.
     for (const data of await namesIn(path)) {
       await end(readRunnerFile(runnerLayout(runnerRoot(join(path, data))).lockFile), signal);
     }
@@ -73,12 +80,16 @@ export class MachineFolders {
     try {
       return processIdentity.parse(JSON.parse(String(bytes)));
     } catch {
+      // The record is missing or incomplete, and no worker runs without a complete one.
       return null;
     }
   }
 }
 
-/** Leaves the pools alone that a driver cares for. @returns how many machines of the others still run */
+/**
+ * Removes the ended machines of the pools that have no driver.
+ * @returns how many machines of these pools still run
+ */
 export async function removeEndedMachines(
   poolsFolder: string,
   hasDriver: (pool: string) => boolean,
@@ -96,6 +107,7 @@ export async function removeEndedMachines(
   return running;
 }
 
+/** Sends TERM to a process, and KILL after the grace period. Resolves when the process has ended. */
 async function end(identity: ProcessIdentity | null, signal: AbortSignal): Promise<void> {
   if (identity === null) return;
   const send = (name: NodeJS.Signals): void => {
@@ -114,7 +126,7 @@ async function end(identity: ProcessIdentity | null, signal: AbortSignal): Promi
   }
 }
 
-/** The names of the folders in a folder. */
+/** Returns the names of the folders in a folder, or none if it does not exist. */
 async function namesIn(folder: string): Promise<readonly string[]> {
   try {
     return (await readdir(folder, { withFileTypes: true })).filter((one) => one.isDirectory()).map(({ name }) => name);

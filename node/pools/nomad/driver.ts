@@ -11,7 +11,7 @@ import { MACHINE_KEY, missingInJob, registeredJob, variablesInJob, workerJob } f
 
 const countsByReason = z.record(z.string(), z.number()).nullish();
 
-/** By task group, in a plan or an evaluation. */
+/** The failed allocations of a plan or an evaluation, by task group. */
 const failedAllocations = z
   .record(
     z.string(),
@@ -24,7 +24,7 @@ const failedAllocations = z
   )
   .nullish();
 
-/** Why Nomad places no allocation; null if it does. */
+/** Returns why Nomad places no allocation, or null if it places one. */
 function placementFailure(failed: z.output<typeof failedAllocations>): string | null {
   const [group] = Object.values(failed ?? {});
   if (group === undefined) return null;
@@ -49,9 +49,9 @@ function nodesOf(count: number): string {
 type Context = DriverContext<NomadOptions, NomadEngine>;
 type Explanation = Pick<EngineMachine, 'message' | 'problem'>;
 
-/** Nomad's own limit. */
+/** Nomad's limit on the size of a dispatch payload. */
 const PAYLOAD_BYTES = 16 * 1024;
-/** For all requests of one `list` that only add messages. */
+/** The time limit for all those requests of one `list` that only add messages. */
 const MESSAGES_MS = 3_000;
 
 const counts = z.object({ Complete: z.number(), Failed: z.number(), Lost: z.number() });
@@ -91,9 +91,9 @@ class NomadDriver implements Driver {
   readonly #api: NomadApi;
   /** The id of the parameterized job. */
   readonly #parent: string;
-  /** Of the values of `MACHINE_KEY`. */
+  /** The prefix of the values of `MACHINE_KEY` that belong to this pool. */
   readonly #prefix: string;
-  /** The parent must not be purged between its registration and a dispatch. */
+  /** Keeps the parent job from being purged between its registration and a dispatch. */
   readonly #lock = new KeyedLock<string>((job) => job);
 
   constructor(context: Context) {
@@ -142,14 +142,16 @@ class NomadDriver implements Driver {
   }
 
   async list(signal: AbortSignal): Promise<readonly EngineMachine[]> {
-    const machines = await this.#machines(signal);
+    const machines = await this.#listMachines(signal);
     const soon = AbortSignal.any([signal, AbortSignal.timeout(MESSAGES_MS)]);
     const isWaiting = machines.some(({ state }) => state === 'pending');
-    const blocked = isWaiting ? await this.#blocked(soon).catch(() => null) : null;
+    // The remaining requests only add explanations, so their failures must not fail the list.
+    const blocked = isWaiting ? await this.#explainBlocked(soon).catch(() => null) : null;
     const explained: EngineMachine[] = [];
     for (const machine of machines) {
       const { id, state } = machine;
       const isOver = state === 'ended' || state === 'stopping';
+      // An ended machine is listed without a message if Nomad does not explain it in time.
       const message = isOver ? await this.#whyEnded(id, soon).catch(() => undefined) : undefined;
       explained.push({ ...machine, ...(state === 'pending' && blocked?.get(id)), ...(message && { message }) });
     }
@@ -159,7 +161,7 @@ class NomadDriver implements Driver {
   /** Nomad ends the task of a purged job like that of a stopped one, and then removes its folder. */
   async stop(target: Pick<EngineMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void> {
     await this.#lock.run(this.#parent, async () => {
-      const machines = await this.#machines(signal);
+      const machines = await this.#listMachines(signal);
       const ids = machines.filter(({ id, name }) => id === target.id || name === target.name).map(({ id }) => id);
       // The parent goes first, so that a failure leaves a machine for which `stop` is repeated.
       if (ids.length === machines.length && this.#context.options.job === undefined) ids.unshift(this.#parent);
@@ -168,8 +170,11 @@ class NomadDriver implements Driver {
     });
   }
 
-  /** By their metadata and not by their parent, which changes with the option `job`. */
-  async #machines(signal: AbortSignal): Promise<EngineMachine[]> {
+  /**
+   * Lists the pool's machines. They are found by their metadata and not by their parent, which changes with the option
+   * `job`.
+   */
+  async #listMachines(signal: AbortSignal): Promise<EngineMachine[]> {
     const filter = `"${MACHINE_KEY}" in Meta`;
     const found = await this.#api.json({ path: 'jobs', query: { meta: 'true', filter } }, jobs, signal);
     return found.flatMap(({ ID, Status, Stop, Meta, JobSummary }): EngineMachine[] => {
@@ -177,20 +182,21 @@ class NomadDriver implements Driver {
       if (owner === '' && ID.startsWith(`${this.#parent}/dispatch-`))
         throw new EngineError('unreachable', 'Nomad lists the jobs of this pool without their metadata; upgrade it');
       if (!owner.startsWith(this.#prefix)) return [];
-      const live = Status === 'pending' ? 'pending' : 'running';
-      // Nomad replaces an allocation that it has evicted, but only the first could join.
+      let state: EngineMachine['state'] = Status === 'pending' ? 'pending' : 'running';
+      // Nomad replaces an allocation that it has evicted, but only the first allocation can join the cluster.
       const groups = Object.values(JobSummary?.Summary ?? {});
       const hasRun = groups.length > 0 && groups.every(({ Complete, Failed, Lost }) => Complete + Failed + Lost > 0);
-      const state = Status === 'dead' || hasRun ? 'ended' : Stop ? 'stopping' : live;
+      if (Status === 'dead' || hasRun) state = 'ended';
+      else if (Stop) state = 'stopping';
       return [{ id: ID, name: owner.slice(this.#prefix.length), state }];
     });
   }
 
-  async #blocked(signal: AbortSignal): Promise<ReadonlyMap<string, Explanation>> {
+  async #explainBlocked(signal: AbortSignal): Promise<ReadonlyMap<string, Explanation>> {
     const found = await this.#api.json({ path: 'evaluations', query: { status: 'blocked' } }, evaluations, signal);
     const explainBlock = (failed: z.output<typeof failedAllocations>): Explanation => ({
       message: `Nomad cannot place the job: ${placementFailure(failed) ?? 'no node fits'}`,
-      // Not `refused`, because an autoscaler may add a node for a blocked job.
+      // The problem is not `refused`, because an autoscaler may add a node for a blocked job.
       ...(!waitsForRoom(failed) && { problem: 'shortage' }),
     });
     return new Map(found.map(({ JobID, FailedTGAllocs }) => [JobID, explainBlock(FailedTGAllocs)]));
@@ -206,13 +212,17 @@ class NomadDriver implements Driver {
     if (name === undefined) return summary;
     const event = failed?.Events?.findLast(({ Type }) => /Fail|Terminated/.test(Type));
     const query = { task: name, type: 'stderr', origin: 'end', offset: String(OUTPUT_END_BYTES), plain: 'true' };
+    // The summary is still useful if the task's log cannot be read.
     const output = await this.#api.text({ path: `client/fs/logs/${allocation.ID}`, query }, signal).catch(() => '');
     return [summary, lastLines(event?.DisplayMessage ?? ''), lastError(output)]
       .filter((part) => part !== '')
       .join(': ');
   }
 
-  /** Also checks a job of the user. Without an image, a task inherits the variables of Nomad's agent. */
+  /**
+   * Returns where the task's variables come from, and checks the user's own job if the pool names one. Without an
+   * image, a task inherits the variables of Nomad's agent.
+   */
   async #variables(signal: AbortSignal): Promise<VariableSources> {
     const { options } = this.#context;
     if (options.job === undefined) return { others: options.image === undefined ? 'unknown' : 'image' };
@@ -222,7 +232,10 @@ class NomadDriver implements Driver {
     return variablesInJob(job);
   }
 
-  /** Unlike metadata, it is in no list of jobs and in no variable of the task. */
+  /**
+   * Returns the worker's script as a dispatch payload. Unlike metadata, a payload appears in no list of jobs and in no
+   * variable of the task.
+   */
   async #payload(request: MachineRequest, signal: AbortSignal): Promise<string> {
     const variables = await this.#variables(signal);
     const { program, setup = '' } = this.#context.engine;

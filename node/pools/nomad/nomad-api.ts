@@ -11,7 +11,7 @@ const ERROR_LENGTH = 600;
 
 export interface NomadRequest {
   readonly method?: 'GET' | 'POST' | 'DELETE';
-  /** After `/v1/`. */
+  /** The part of the path after `/v1/`. */
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: object;
@@ -63,7 +63,7 @@ export class NomadApi {
   }
 }
 
-/** Nomad reports many faults of a request with 500. */
+/** Classifies a failed request. The text matters too, because Nomad reports many invalid requests with status 500. */
 function classifyFailure(status: number, words: string): EngineError['kind'] {
   if (status === 429 || /quota/i.test(words)) return 'shortage';
   const isRefusal = status < 500 || /errors? occurred|nonexistent|no path to region|permission denied/i.test(words);

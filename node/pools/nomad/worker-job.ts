@@ -13,12 +13,12 @@ const SCRIPT = 'worker.sh';
 const KILL_TIMEOUT_NS = 30e9;
 const KILL_TIMEOUT_MIN_NS = 20e9;
 const PLATFORM_ATTRIBUTES = { os: '${attr.kernel.name}', arch: '${attr.cpu.arch}' };
-/** Nomad can also insert tokens and secrets into a value. */
+/** Matches an interpolation that is not known to be harmless. Nomad can also insert tokens and secrets into a value. */
 const UNKNOWN_INSERTION = /\$\{(?!(?:attr|meta|node)\.|NOMAD_(?:ALLOC|TASK)_DIR\})/;
 
 /**
- * The job of a pool's workers, which runs its payload as a script. Nomad plans no allocations for a parameterized job,
- * so a dry run uses the form `plain`.
+ * Builds the Nomad job of a pool's workers, which runs its payload as a script. Nomad plans no allocations for a
+ * parameterized job, so a dry run uses the form `plain`.
  */
 export function workerJob(
   id: string,
@@ -97,7 +97,10 @@ export const registeredJob = z.object({
   ),
 });
 
-/** Of the user's own job. Templates usually render secrets, and replace the variables of `env`. */
+/**
+ * Returns the sources of the variables in the user's own job. Templates usually render secrets, and override the
+ * variables of `env`.
+ */
 export function variablesInJob({ TaskGroups }: z.output<typeof registeredJob>): VariableSources {
   const task = TaskGroups.flatMap(({ Tasks }) => Tasks).find(({ DispatchPayload }) => DispatchPayload?.File);
   const env = Object.entries(task?.Env ?? {});
@@ -110,7 +113,7 @@ export function variablesInJob({ TaskGroups }: z.output<typeof registeredJob>): 
   };
 }
 
-/** What the user's own job lacks for running one worker and ending it as planned. */
+/** Returns what the user's own job lacks for running one worker and ending it as planned. */
 export function missingInJob({ Stop, ParameterizedJob, TaskGroups }: z.output<typeof registeredJob>): string[] {
   if (ParameterizedJob === null) return ['a parameterized block'];
   const { Payload, MetaRequired, MetaOptional } = ParameterizedJob;

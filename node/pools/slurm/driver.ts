@@ -15,22 +15,25 @@ import { workerScript } from '../worker-script.ts';
 type Context = DriverContext<SlurmOptions, SlurmEngine>;
 type NamedMachine = EngineMachine & { readonly name: string };
 
-/** While Slurm's queue is full, `sbatch` retries for two minutes. This ends it in a pause, and before the call ends. */
+/**
+ * The time limit of a Slurm command. While Slurm's queue is full, `sbatch` retries for two minutes. This limit ends it
+ * in a pause between tries, and before the driver's call times out.
+ */
 const COMMAND_MS = 50_000;
-/** They would change a request, or hide jobs from the list. */
+/** The variables that are not passed on, because they would change a request or hide jobs from the list. */
 const OPTION_VARIABLES = /^(?:SBATCH|SQUEUE|SCANCEL)_/;
 /** Texts of slurm_errno.c after which the controller may have created the job. */
 const UNKNOWN_OUTCOME =
   /unable to contact|timed out|zero bytes|connection|communication|socket|standby|message (?:send|receive|length)/i;
 const SHORTAGE =
   /MaxSubmit|job submit limit|MaxJobCount|queue full|temporarily|submissions disabled|rate limit|inactive or drain/i;
-/** `sbatch` has rejected its arguments, or reports any other answer of the controller. */
+/** Texts that show that `sbatch` has rejected its arguments, or has received any other answer from the controller. */
 const REFUSAL = /submission failed|allocation failure|invalid|denied|unrecognized option|can ?not be satisfied/i;
 
 /** Reasons of job_state_reason.c for a job that exceeds a limit by itself. By default, Slurm queues it for ever. */
 const NEVER_STARTS =
   /PartitionTimeLimit|Max[A-Za-z]+Per(?:Job|Node|Limit)|QOSMin|NotAllowed|BadConstraints|NeverSatisfied|Reservation(?:Deleted|Invalid)/;
-/** Those for a job that waits for an administrator or for a quota, and not for its turn. */
+/** The reasons of a job that waits for an administrator or for a quota, and not for its turn. */
 const BLOCKED = /^Partition|^(?:QOS|Assoc|Max)|[Hh]eld|ReqNodeNotAvail/;
 
 const STATES: ReadonlyMap<string, EngineMachine['state']> = new Map([
@@ -40,7 +43,7 @@ const STATES: ReadonlyMap<string, EngineMachine['state']> = new Map([
     .split(' ')
     .map((state) => [state, 'ended'] as const),
 ]);
-/** A repeated request can leave two jobs of one name. The first of these states stands for the machine. */
+/** A repeated request can leave two jobs of one name. The job whose state comes first here stands for the machine. */
 const PRECEDENCE: readonly EngineMachine['state'][] = ['running', 'pending', 'stopping', 'ended'];
 
 export function openDriver(context: Context): Driver {
@@ -55,7 +58,10 @@ class SlurmDriver implements Driver {
   readonly #outputFolder: string | null;
   /** The arguments with which `squeue` and `scancel` find what `sbatch` has submitted. */
   readonly #scope: readonly string[];
-  /** Slurm lists ended jobs for minutes and has no command to remove them, so `list` leaves these out. */
+  /**
+   * The names of the stopped machines, which `list` omits. Slurm lists ended jobs for minutes, and has no command to
+   * remove them.
+   */
   readonly #stopped = new Set<string>();
   #ended: ReadonlySet<string> = new Set();
 
@@ -102,7 +108,7 @@ class SlurmDriver implements Driver {
 
   async stop({ name }: Pick<EngineMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void> {
     if (name === null) throw new EngineError('refused', 'a job of Slurm is stopped by its name');
-    // By name, because Slurm uses ids again.
+    // The job is cancelled by name, because Slurm reuses ids.
     if (!this.#ended.has(name)) await this.#run(['scancel', ...this.#scope, `--name=${this.#prefix}${name}`], signal);
     this.#stopped.add(name);
     await this.#removeOutput(name);
@@ -126,7 +132,7 @@ class SlurmDriver implements Driver {
       '--chdir=/',
       ...sbatchArguments(settings, options),
     ];
-    // The worker needs the path to find `squeue`. Slurm exports its own variables in any case, including that token.
+    // The worker needs PATH to find `squeue`. Slurm always exports its own variables, including the token SLURM_JWT.
     const variables = `export HOME=${quote(homedir())} PATH=${quote(process.env['PATH'] ?? '/usr/bin:/bin')}`;
     const setup = `${variables}\nunset SLURM_JWT\n${engine.setup ?? ''}`;
     return this.#run(command, signal, workerScript(request, { program: engine.program, setup }));
@@ -150,7 +156,7 @@ class SlurmDriver implements Driver {
 
   async #withOutput(job: NamedMachine): Promise<EngineMachine> {
     const file = this.#outputFile(job.name);
-    // In the other states, Slurm has ended the worker.
+    // In the other states Slurm has ended the worker, so its output does not explain the end.
     if (file === null || !/ is (?:FAILED|COMPLETED)/.test(job.message ?? '')) return job;
     const output = await lastErrorInFile(file).catch(
       () => `no output in ${file}; do the compute nodes have that folder?`,
@@ -169,19 +175,22 @@ class SlurmDriver implements Driver {
 
 function scopeOf({ sbatchArguments: given, env }: SlurmEngine): readonly string[] {
   const clusters = given.flatMap((one) => /^--clusters?=(.+)/.exec(one)?.[1] ?? []).at(-1) ?? env['SBATCH_CLUSTERS'];
-  // The user's name may be unknown on this machine.
+  // The user is given by id, because the name may be unknown on this machine.
   const user = `--user=${process.getuid?.() ?? userInfo().username}`;
   return clusters === undefined ? [user] : [user, `--clusters=${clusters}`];
 }
 
 function kindOf(errors: string): EngineError['kind'] {
   if (UNKNOWN_OUTCOME.test(errors)) return 'unreachable';
-  // The text for every limit of accounting mentions the submit limit.
+  // Slurm's text for every accounting limit mentions the submit limit, so that alone does not prove a shortage.
   if (SHORTAGE.test(errors) && !NEVER_STARTS.test(errors)) return 'shortage';
   return REFUSAL.test(errors) ? 'refused' : 'unreachable';
 }
 
-/** Sites replace `squeue` by wrappers. A list that is not understood must not declare machines gone. */
+/**
+ * Returns the lines that `squeue` printed, and throws if they have another format. Sites replace `squeue` by wrappers,
+ * and a list that is not understood must not declare machines gone.
+ */
 function linesOf({ stdout, stderr }: ProgramResult, prefix: string): string[] {
   const refuse = (what: string): never => {
     throw new EngineError('unreachable', `squeue ${what}`);
@@ -213,14 +222,17 @@ function machineIn(line: string, prefix: string, { partition = '' }: SlurmOption
 
 const MIB = 1024 * 1024;
 
-/** The allocation of one machine. Slurm counts whole processors, mebibytes and minutes. */
+/**
+ * Returns the arguments of `sbatch` that allocate one machine. Slurm counts whole processors, mebibytes and minutes.
+ */
 export function sbatchArguments(
   { machine, lifetimeMs }: Pick<PoolSettings, 'machine' | 'lifetimeMs'>,
   { partition, account, qos, constraint, gres }: SlurmOptions,
 ): string[] {
   const total = withWorkerReserve(machine.total);
   const values = {
-    // The member's variables include tokens. Unlike NIL, this means the same in all versions: those of a login.
+    // The member's variables include tokens. Unlike NIL, NONE means the same in all versions of Slurm: the job gets the
+    // variables of a login.
     export: 'NONE',
     nodes: 1,
     ntasks: 1,
