@@ -1,4 +1,4 @@
-// What a member needs to run jobs on its own machine, and the checks of a machine.
+// This file exports what a member needs to run jobs on its own machine, and the checks of a machine.
 export type { RunnerHost } from './attempts/runner-host.ts';
 export {
   type Assignments,

@@ -17,7 +17,10 @@ export interface JobApi {
   readonly layers: readonly WorkerLayer[];
 }
 
-/** The routes that the layers name for a job; null if there are none. A job that sets a variable keeps its value. */
+/**
+ * Returns the routes that the layers name for a job, or null if there are none. A job that sets a variable keeps its
+ * value.
+ */
 export function routePathsOf(layers: readonly WorkerLayer[], { spec, plan }: LiveJob): RoutePaths | null {
   if (spec.access !== 'project') return null;
   const paths = layers

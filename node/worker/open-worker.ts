@@ -34,7 +34,7 @@ import {
 import { whyJobsEnd } from './machine/why-jobs-end.ts';
 import { createRunnerSupervisor } from './supervisor/supervisor.ts';
 
-/** How often it is checked whether images must be removed. */
+/** The time between two checks of whether images must be removed. */
 const IMAGE_WATCH_MS = 10_000;
 
 export interface WorkerDependencies extends Pick<JobFilesDependencies, 'findJob' | 'waits'> {
@@ -48,9 +48,9 @@ export interface WorkerDependencies extends Pick<JobFilesDependencies, 'findJob'
 export interface WorkerOptions extends RunnerConfig, Pick<RunnerHostOptions, 'awaitsProbes' | 'declaredIsolations'> {
   readonly dataDir: string;
   readonly leaseMs: number;
-  /** As in `CheckedSettings`. */
+  /** Files outside of the data folder that no job may read. */
   readonly keyFiles: readonly string[];
-  /** Absent on a member, which offers all free space. */
+  /** How a worker divides its disk. Absent on a member, which offers all free space. */
   readonly disk?: WorkerDisk;
 }
 
@@ -65,7 +65,7 @@ export async function openWorker(
   const engineCheck = shutdown.adopt(new EngineCheck(() => tryImageEngine(imagesFolder(dataDir))), (check) =>
     check.stop(),
   );
-  // It then runs while the runner process starts.
+  // The check is started early, so that it runs while the runner process starts.
   if (process.platform === 'linux' && options.isolations.includes('image')) engineCheck.start();
   await checkSettings(warnings, options);
   const room = roomWithin(options.disk?.runner.diskLimit?.bytes ?? Infinity);
@@ -125,7 +125,7 @@ function roomWithin(limitBytes: number): (path: string) => Room {
   };
 }
 
-/** For a member or worker that is stopping: why its jobs cannot outlive its process; null if they can. */
+/** Returns why the jobs of a stopping member or worker cannot outlive its process, or null if they can. */
 export async function whyJobsCannotStay(host: RunnerHost): Promise<string | null> {
   const [why, isTerminated] = await Promise.all([whyJobsEnd(), host.isRunnerTerminated()]);
   return why ?? (isTerminated ? 'the runner process has received TERM too' : null);

@@ -21,13 +21,17 @@ interface AssignmentSources {
   readonly secrets: Secrets;
 }
 
+/** The settings of this machine that go into the assignment of an attempt. */
 export type MachineSettings = Pick<WantedIsolation, 'jobUser' | 'sandboxPaths'> &
   Pick<RunnerConfig, 'devices' | 'gpus' | 'gpuVariables' | 'variables'> & {
-    /** What the adb server has now; undefined if the machine follows none. */
+    /** Returns the devices that the adb server has now, or undefined if the machine follows no adb server. */
     readonly androidDevices?: () => readonly Device[] | undefined;
   };
 
-/** What the runner process needs to run an attempt, except for secrets and prepared files. It has the whole spec. */
+/**
+ * Builds what the runner process needs to run an attempt, including the whole spec. The caller adds secrets and
+ * prepared files.
+ */
 export function createAssignment(
   { assignments, secrets }: AssignmentSources,
   machine: MachineSettings,
@@ -69,11 +73,13 @@ function requestDevices(
   });
 }
 
-/** Adds the variables of this machine, which do not describe the files of an image. */
+/**
+ * Adds the variables of this machine to the spec. A job in an image gets none, because they do not describe its files.
+ */
 function addMachineVariables(machine: MachineSettings, { spec }: LiveJob, isolation: Isolation): JobSpec {
   const { variables, gpuVariables } = machine;
   if (isolation === 'image' || (variables ?? gpuVariables) === undefined) return spec;
-  // A job may choose among the GPUs that it shares.
+  // A job may choose among the GPUs that it shares. A variable that names other GPUs is overridden.
   const forced = Object.entries(gpuVariables ?? {}).filter(
     ([name, ids]) => !spec.env?.[name]?.split(',').every((id) => id === '-1' || ids.split(',').includes(id)),
   );
@@ -87,7 +93,10 @@ function addMachineVariables(machine: MachineSettings, { spec }: LiveJob, isolat
   };
 }
 
-/** A job with an empty base environment gets no extra variables, which also saves creating a token. */
+/**
+ * Returns the variables that the cluster gives a job. A job with an empty base environment gets none, which also saves
+ * creating a token.
+ */
 function clusterVariables(secrets: Secrets, job: LiveJob): Readonly<Record<string, string>> {
   if (job.spec.baseEnv === 'none') return {};
   return {
@@ -98,18 +107,19 @@ function clusterVariables(secrets: Secrets, job: LiveJob): Readonly<Record<strin
   };
 }
 
+/** Whether an attempt can start without inputs, caches, an image or the command line being prepared for it. */
 export function needsNoFiles({ inputs, caches, image, commandLine }: JobSpec): boolean {
   return inputs === undefined && caches === undefined && image === undefined && commandLine !== true;
 }
 
-/** Environment variables that describe the schedule that submitted the job. */
+/** Returns the environment variables that describe the schedule that submitted the job. */
 function scheduleVariables({ schedule }: LiveJob): Readonly<Record<string, string>> {
   if (schedule === undefined) return {};
   const { name, due } = schedule;
   return { QUORATE_SCHEDULE: name, ...(due === null ? {} : { QUORATE_SCHEDULE_DUE: new Date(due).toISOString() }) };
 }
 
-/** A job that sets the variable itself keeps its value. */
+/** Returns the variable TRACEPARENT, unless the job sets that itself. */
 function traceVariables({ env, secrets }: JobSpec, traceparent: string | undefined): Readonly<Record<string, string>> {
   if (traceparent === undefined || env?.['TRACEPARENT'] !== undefined || secrets?.includes('TRACEPARENT')) return {};
   return { TRACEPARENT: traceparent };

@@ -25,9 +25,9 @@ export interface LifecycleDependencies
 
 /** The current state of the runner process and of its registration. */
 export interface RunnerStatus {
-  /** Null while no runner process is connected. */
+  /** Returns the incarnation of the connected runner process, or null if none is connected. */
   incarnation(): Incarnation | null;
-  /** The isolations that are known to work. */
+  /** Returns the isolations that are known to work. */
   isolations(): readonly Isolation[];
   isRegistered(): boolean;
   hasLease(): boolean;
@@ -48,9 +48,9 @@ export class AttemptLifecycle {
   readonly #reports: Reports;
   /** Attempts that the runner process holds and has not reported since the connection was made. */
   readonly #unreported = new Set<string>();
-  /** The jobs of ended attempts whose outputs are being stored, which may take any time. The keys are attempts. */
+  /** The jobs of ended attempts whose outputs are being stored, by attempt name. Storing may take any time. */
   readonly #storing = new Map<string, JobId>();
-  /** Nothing is started any more; ends may still be reported. */
+  /** Whether the node is stopping. No attempt starts any more, but ends may still be reported. */
   #isStopping = false;
 
   constructor(dependencies: LifecycleDependencies, options: Omit<StarterOptions, 'incarnation' | 'failed'>) {
@@ -78,9 +78,12 @@ export class AttemptLifecycle {
     });
   }
 
-  // The normal case, in order.
+  // The following five steps are the normal case, in order.
 
-  /** 1. An applied entry has changed a job. If it is assigned here, it waits for its capacity, which is usually free. */
+  /**
+   * 1. Handles a job that an applied entry has changed. A job that is assigned here waits for its capacity, which is
+   * usually free.
+   */
   jobChanged(job: Job, before: Job['state'] | null): void {
     const { self, runner } = this.#dependencies;
     if (job.state !== 'assigned' && job.state !== 'running') return this.#unassigned(job, before);
@@ -89,19 +92,25 @@ export class AttemptLifecycle {
     if (job.state === 'assigned' && !this.#awaitsReconcile(job)) this.#startQueue.assigned(job);
   }
 
-  /** 2. Its capacity is free. The starter prepares its inputs and its image, and passes it to the runner process. */
+  /**
+   * 2. Begins an attempt whose capacity is free. The starter prepares its inputs and its image, and passes it to the
+   * runner process.
+   */
   #start(job: LiveJob): void {
     if (!this.#isStopping) this.#starter.begin(job);
   }
 
-  /** 3. The runner process has started it. */
+  /** 3. Reports that the runner process has started an attempt. */
   started(event: Extract<RunnerEvent, { kind: 'started' }>): void {
     const incarnation = this.#dependencies.runner.incarnation();
     this.#unreported.delete(attemptName(event));
     if (incarnation !== null) this.#reports.started(event, incarnation);
   }
 
-  /** 4. It has ended. Its capacity is free at once, and its end is proposed once its outputs and its log are stored. */
+  /**
+   * 4. Handles the end of an attempt. The capacity is free at once, but the end is proposed only after the outputs and
+   * the log are stored.
+   */
   async ended(reported: EndedEvent): Promise<void> {
     const { assignments, logs } = this.#dependencies;
     const event = this.#isStopping ? addStopCause(reported) : reported;
@@ -118,7 +127,7 @@ export class AttemptLifecycle {
     const end = job !== undefined && mayHaveOutputs(event, job) ? await this.#withOutputs(event, job) : event.end;
     if (delivery !== undefined) await delivery;
     this.#storing.delete(name);
-    // A new runner process may have listed it again meanwhile.
+    // A new runner process may have listed the attempt again meanwhile.
     this.#unreported.delete(name);
 
     this.#reports.ended({ ...event, end }, room);
@@ -130,18 +139,18 @@ export class AttemptLifecycle {
     return this.#dependencies.files.withOutputs(event, job, event.end, isolation);
   }
 
-  /** 5. The cluster has committed or refused its end, so the runner process may drop the outcome. */
+  /** 5. Lets the runner process drop the outcome of an attempt, after the cluster has committed or refused its end. */
   #committed({ job, attempt, startedAt, end }: EndedEvent, keepMs?: number): void {
     const { supervisor, files, logs } = this.#dependencies;
     const forget = (): void => supervisor.forget({ job, attempt }, keepMs);
-    // The runner process would remove the kept inputs with the other files of the attempt.
+    // The kept inputs are released first, or the runner process would remove them with the attempt's other files.
     const released = files.release({ job, attempt });
     if (released === null) forget();
     else void released.then(forget);
     if (startedAt !== null && end.silent !== true) logs.ended({ job, attempt });
   }
 
-  // Short jobs, which wait for their predecessors in the runner process.
+  // The following methods handle short jobs, which wait for their predecessors in the runner process.
 
   #sendAhead(job: LiveJob, after: AttemptKey): boolean {
     const { supervisor, runner } = this.#dependencies;
@@ -153,9 +162,12 @@ export class AttemptLifecycle {
     this.#startQueue.withdrawn(attempt);
   }
 
-  // Attempts that the cluster no longer wants.
+  // The following methods handle attempts that the cluster no longer wants.
 
-  /** The runner treats preemption like cancellation, but with its usual grace period; the state holds the reason. */
+  /**
+   * Stops an attempt that is cancelled or preempted. The runner process treats preemption like cancellation, but with
+   * its usual grace period. The state holds the true reason.
+   */
   #cancel(job: LiveJob): void {
     const attempt = attemptOf(job);
     this.#preventStart(attempt);
@@ -163,7 +175,9 @@ export class AttemptLifecycle {
     this.#dependencies.supervisor.stop(attempt, 'cancelled', graceMs);
   }
 
-  /** The job has no live attempt. One that the cluster has declared lost may still be running here. */
+  /**
+   * Handles a job that has no live attempt. An attempt that the cluster has declared lost may still be running here.
+   */
   #unassigned(job: Job, before: Job['state'] | null): void {
     if (before !== 'assigned' && before !== 'running') return;
     const last = job.past.at(-1);
@@ -184,9 +198,9 @@ export class AttemptLifecycle {
     this.#starter.stop(attempt);
   }
 
-  // Restarts, outages and snapshots.
+  // The following methods handle restarts, outages and snapshots.
 
-  /** A runner process that holds these attempts was connected. */
+  /** Resets the bookkeeping for a newly connected runner process, which holds the given attempts. */
   connected(held: readonly AttemptKey[]): void {
     this.#startQueue.clear();
     this.#starter.connected(held);
@@ -194,12 +208,15 @@ export class AttemptLifecycle {
     for (const attempt of held) this.#unreported.add(attemptName(attempt));
   }
 
-  /** The runner process may now be able to run attempts that were held back. */
+  /** Resumes the attempts that were held back, which the runner process may now be able to run. */
   abilitiesChanged(): void {
     this.#starter.resume();
   }
 
-  /** A snapshot has replaced the state, so no event reports the attempts that were lost meanwhile. */
+  /**
+   * Stops the attempts that are no longer assigned here. This is needed after a snapshot has replaced the state,
+   * because no event reports the attempts that were lost meanwhile.
+   */
   dropUnassigned(): void {
     const assigned = new Set(this.#dependencies.assignments.list().map((job) => attemptName(attemptOf(job))));
     for (const attempt of this.#startQueue.keepOnly(assigned)) this.drop(attempt);
@@ -225,15 +242,15 @@ export class AttemptLifecycle {
   }
 
   /**
-   * Without a lease, the runner process would end the attempt as lost. Before the registration, a successor may be one
-   * that an earlier run of this node has handed back.
+   * Whether an assigned job must be left to the next `reconcile`. Without a lease, the runner process would end the
+   * attempt as lost. Before the registration, a successor may be one that an earlier run of this node has handed back.
    */
   #awaitsReconcile({ current }: LiveJob): boolean {
     const { runner } = this.#dependencies;
     return !runner.hasLease() || (current.takesOverFrom !== undefined && !runner.isRegistered());
   }
 
-  /** What has to happen before an end is processed; usually nothing. */
+  /** Returns what has to happen before an end is processed, which is usually nothing. */
   #prerequisites({ job, incarnation, end }: EndedEvent): readonly Promise<void>[] {
     const { assignments, runner } = this.#dependencies;
     const pending: Promise<void>[] = [];
@@ -254,9 +271,9 @@ export class AttemptLifecycle {
     return [...this.#storing.values(), ...this.#reports.uncommitted];
   }
 
-  // The end of this node.
+  // The following methods handle the stop of this node.
 
-  /** Ends all attempts, and reports that. */
+  /** Ends all attempts, and reports their ends to the cluster. */
   endAll(): Promise<void> {
     this.#isStopping = true;
     return this.plannedEnd.run(this.#dependencies.runner.incarnation());
@@ -270,7 +287,10 @@ export class AttemptLifecycle {
   }
 }
 
-/** A runner process of an earlier version does not say that its stop is the cause. */
+/**
+ * Marks an end as caused by the stop of the runner process. A runner process of an earlier version does not do so
+ * itself.
+ */
 function addStopCause(event: EndedEvent): EndedEvent {
   const { end } = event;
   return end.outcome === 'lost' && end.reason === STOPPED_RUNNER.reason
@@ -278,7 +298,10 @@ function addStopCause(event: EndedEvent): EndedEvent {
     : event;
 }
 
-/** An attempt that has ended in the state, or whose job is final, is no longer live, and its end will be refused. */
+/**
+ * Whether an ended attempt may have outputs or caches to store. That is not so if the state already has an end for the
+ * attempt, because the cluster will refuse another.
+ */
 function mayHaveOutputs({ attempt, startedAt, end, left }: EndedEvent, job: UnfinishedJob): boolean {
   if (job.past.length >= attempt || startedAt === null || end.outcome === 'lost') return false;
   return left !== 'nothing' || (job.spec.outputs ?? []).length > 0 || job.spec.caches !== undefined;

@@ -5,9 +5,12 @@ const RENEWALS_PER_LEASE = 5;
 
 export interface LeaseRenewalOptions {
   readonly leaseMs: number;
-  /** @param forMs null: the lease does not expire */
+  /**
+   * Called after each renewal.
+   * @param forMs the remaining time of the lease, or null if it does not expire
+   */
   readonly renewed: (forMs: number | null) => void;
-  /** The cluster does not consider this incarnation alive. */
+  /** Called if the cluster does not consider this incarnation alive. */
   readonly unknown: () => void;
 }
 

@@ -11,7 +11,10 @@ const POLL_MS = 20;
 const RETRY_PAUSE_MS = 200;
 /** How long a machine without jobs waits until the cluster knows of its stop. There may be no leader. */
 const IDLE_MS = 1_000;
-/** Signals to a group of processes arrive one after another. */
+/**
+ * How long before and after the node's stop signal a TERM of the runner process counts as the same signal. Signals to a
+ * group of processes arrive one after another.
+ */
 const SAME_SIGNAL_MS = { before: 2_000, after: 200 };
 
 export interface PlannedEndDependencies {
@@ -22,7 +25,7 @@ export interface PlannedEndDependencies {
 }
 
 export interface PlannedEndOptions {
-  /** Jobs whose attempts have ended, and whose end is not committed yet. */
+  /** Returns the jobs whose attempts have ended, and whose ends are not committed yet. */
   readonly unreported: () => readonly JobId[];
   /** Reports the end of an attempt for which the runner process reports none. */
   readonly report: (event: EndedEvent) => void;
@@ -52,7 +55,7 @@ export class PlannedEnd {
     return this.#announcement.done;
   }
 
-  /** The runner process has received TERM. */
+  /** Notes that the runner process has received TERM, and announces its stop to the cluster. */
   terminated(incarnation: Incarnation): void {
     this.#terminatedAt = performance.now();
     void this.announce(incarnation);
@@ -68,19 +71,19 @@ export class PlannedEnd {
   /**
    * Gives the jobs their grace period, which does not wait for the cluster, and then waits until their ends are
    * committed, for at most `stopReportMs`. The caller must start no further attempts.
-   * @param incarnation of the connected runner process; null if there is none
+   * @param incarnation that of the connected runner process, or null if there is none
    */
   async run(incarnation: Incarnation | null): Promise<void> {
     const { supervisor, logger } = this.#dependencies;
     if (incarnation !== null) this.#announcement = { incarnation, done: this.#propose(incarnation, 'machine') };
     const announced = this.#announcement?.done ?? Promise.resolve();
-    void announced.then(() => this.#release(incarnation, (job) => !supervisor.mayHaveStarted(attemptOf(job))));
+    void announced.then(() => this.#reportEnds(incarnation, (job) => !supervisor.mayHaveStarted(attemptOf(job))));
     await supervisor.close('killJobs');
     const deadline = performance.now() + LIMITS.stopReportMs;
     const isBusy = () => this.#attemptsOf(incarnation).length > 0 || this.#options.unreported().length > 0;
     await withTimeout(announced, isBusy() ? LIMITS.stopReportMs : IDLE_MS);
     while (isBusy() && performance.now() < deadline) {
-      this.#release(incarnation, () => true);
+      this.#reportEnds(incarnation, () => true);
       await sleep(POLL_MS);
     }
     if (isBusy()) logger.warn('the ends of some jobs could not be reported; they are retried after the lease');
@@ -90,7 +93,10 @@ export class PlannedEnd {
     this.#stopped = true;
   }
 
-  /** A refusal is final: the runner is unknown, lost or registered again, so this process gets no jobs either. */
+  /**
+   * Reports the stop until the cluster answers. A refusal is final: the runner is then unknown, lost or registered
+   * again, so this process gets no further jobs either.
+   */
   async #propose(incarnation: Incarnation, what: 'process' | 'machine'): Promise<void> {
     const { reports, logger } = this.#dependencies;
     while (!this.#stopped) {
@@ -103,8 +109,11 @@ export class PlannedEnd {
     }
   }
 
-  /** An attempt that may have started counts as started: its job may not be allowed to run twice. */
-  #release(incarnation: Incarnation | null, isOver: (job: LiveJob) => boolean): void {
+  /**
+   * Reports an end for each attempt that `isOver` selects and that has none yet. An attempt that may have started
+   * counts as started, because its job may not be allowed to run twice.
+   */
+  #reportEnds(incarnation: Incarnation | null, isOver: (job: LiveJob) => boolean): void {
     const ended = new Set(this.#options.unreported());
     for (const job of this.#attemptsOf(incarnation)) {
       if (ended.has(job.id) || !isOver(job)) continue;

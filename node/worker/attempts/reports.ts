@@ -16,13 +16,13 @@ const START_DELAY_MS = 20;
 const SHARED_START_DELAY_MS = 500;
 /**
  * An end is delayed by at most this time to share a log entry with others, because each entry costs a sync. The delay
- * is longer if successors have taken over the capacity of all of them, since no capacity is idle then. Without it and
- * the long chains of `followOn`, 15 % fewer `true` jobs run per second.
+ * is longer if successors have taken over the capacity of all waiting ends, since no capacity is idle then. Without
+ * this delay and the long chains of `followOn`, 15 % fewer `true` jobs run per second.
  */
 const END_DELAY_MS = { free: 2, passedOn: 8 } as const;
 /**
- * The share of active attempts whose ends are proposed without further delay. With few active attempts, idle capacity
- * would cost more than the log entry.
+ * The share of the active attempts that must have ended for their ends to be proposed without further delay. With few
+ * active attempts, idle capacity would cost more than the log entry.
  */
 const END_BATCH_SHARE = { free: 1 / 4, passedOn: 1 / 2 } as const;
 /** If all ending attempts were at most this long, further jobs are assigned before there is capacity for them. */
@@ -36,8 +36,9 @@ type Started = Extract<RunnerEvent, { kind: 'started' }>;
 interface Start {
   readonly event: Started;
   readonly incarnation: Incarnation;
-  /** From this time on it is proposed together with anything else. */
+  /** The time from which the start is included in any proposal that is made anyway. */
   readonly readyAt: number;
+  /** The time at which the start is proposed even if there is nothing else to propose. */
   readonly dueAt: number;
 }
 
@@ -62,24 +63,24 @@ export class Reports {
   readonly #logger: Logger;
   readonly #starts = new Map<string, Start>();
   /** Starts that are proposed or wait for a retry, and whose end is not known yet. */
-  readonly #unsettled = new Map<string, Start>();
+  readonly #unsettledStarts = new Map<string, Start>();
   readonly #ends = new Map<string, EndedEvent>();
-  readonly #proposing = new Map<string, EndedEvent>();
+  readonly #proposingEnds = new Map<string, EndedEvent>();
   /** Ends whose proposal has failed because members were unreachable. */
   readonly #delayed = new WeakSet<EndedEvent>();
   /**
-   * Only one proposal of ends is made at a time, so that the next jobs are chosen from a state that includes the
-   * earlier ends.
+   * Whether a proposal of ends is under way. Only one is made at a time, so that the next jobs are chosen from a state
+   * that includes the earlier ends.
    */
   #endsInFlight = false;
   /** When the waiting ends are proposed at the latest. */
   #endsDueAt = Infinity;
   /** Whether successors have taken over the capacity of all pending ends. */
   #room: 'passedOn' | 'free' = 'passedOn';
-  /** Shared by all proposals, because they fail for the same reason: the leader refuses or is unreachable. */
+  /** The backoff of all proposals, which fail for the same reason: the leader refuses them or is unreachable. */
   readonly #backoff = new Backoff(Math.random, { minMs: RETRY_MS, maxMs: RETRY_MS_MAX });
-  #timer: NodeJS.Timeout | null = null;
-  /** What the timer of the starts is set for. */
+  #startTimer: NodeJS.Timeout | null = null;
+  /** The time for which the timer of the starts is set. */
   #startsDueAt = Infinity;
   #endTimer: NodeJS.Timeout | null = null;
   #flushQueued = false;
@@ -94,7 +95,7 @@ export class Reports {
 
   /** Jobs whose end is not committed yet. */
   get uncommitted(): readonly JobId[] {
-    return [...this.#ends.values(), ...this.#proposing.values()].map(({ job }) => job);
+    return [...this.#ends.values(), ...this.#proposingEnds.values()].map(({ job }) => job);
   }
 
   /** The number of ends that were reported and not proposed yet. */
@@ -104,19 +105,22 @@ export class Reports {
 
   started(event: Started, incarnation: Incarnation): void {
     const key = attemptName(event);
-    if (this.#ends.has(key) || this.#proposing.has(key) || this.#unsettled.has(key)) return;
+    if (this.#ends.has(key) || this.#proposingEnds.has(key) || this.#unsettledStarts.has(key)) return;
     const now = performance.now();
     const delayMs = this.#assignments.job(event.job)?.shared === undefined ? START_DELAY_MS : SHARED_START_DELAY_MS;
     this.#starts.set(key, { event, incarnation, readyAt: now + START_DELAY_MS, dueAt: now + delayMs });
-    this.#arm(now + delayMs);
+    this.#armStartTimer(now + delayMs);
   }
 
-  /** @param room `passedOn` if a successor has started on its capacity */
+  /**
+   * Queues the end of an attempt for a proposal.
+   * @param room `passedOn` if a successor has started on the attempt's capacity
+   */
   ended(event: EndedEvent, room: 'passedOn' | 'free'): void {
     const key = attemptName(event);
     this.#starts.delete(key);
-    this.#unsettled.delete(key);
-    if (this.#proposing.has(key)) return;
+    this.#unsettledStarts.delete(key);
+    if (this.#proposingEnds.has(key)) return;
     this.#ends.set(key, event);
     if (room === 'free') this.#room = 'free';
     this.#endsDueAt = Math.min(this.#endsDueAt, performance.now() + END_DELAY_MS[room]);
@@ -125,19 +129,19 @@ export class Reports {
 
   stop(): void {
     this.#stopped = true;
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    if (this.#startTimer !== null) clearTimeout(this.#startTimer);
     if (this.#endTimer !== null) clearTimeout(this.#endTimer);
   }
 
-  /** The number of attempts that are assigned here, except those whose end is being proposed. */
-  #active(): number {
-    return this.#assignments.count() - this.#proposing.size;
+  /** Returns the number of attempts that are assigned here, except those whose end is being proposed. */
+  #activeCount(): number {
+    return this.#assignments.count() - this.#proposingEnds.size;
   }
 
   #reviewEnds(): void {
     if (this.#stopped || this.#endsInFlight || this.#ends.size === 0) return;
     const leftMs = this.#endsDueAt - performance.now();
-    if (leftMs <= 0 || this.#ends.size >= this.#active() * END_BATCH_SHARE[this.#room]) return this.#flushSoon();
+    if (leftMs <= 0 || this.#ends.size >= this.#activeCount() * END_BATCH_SHARE[this.#room]) return this.#flushSoon();
     if (this.#endTimer !== null) clearTimeout(this.#endTimer);
     this.#endTimer = setTimeout(() => {
       this.#endsDueAt = 0;
@@ -152,15 +156,15 @@ export class Reports {
   }
 
   #armForStarts(): void {
-    this.#arm(this.#starts.values().reduce((first, { dueAt }) => Math.min(first, dueAt), Infinity));
+    this.#armStartTimer(this.#starts.values().reduce((first, { dueAt }) => Math.min(first, dueAt), Infinity));
   }
 
-  /** @param dueAt by the monotonic clock */
-  #arm(dueAt: number): void {
+  /** Sets the timer of the starts, unless it fires earlier. `dueAt` is a time of the monotonic clock. */
+  #armStartTimer(dueAt: number): void {
     if (this.#stopped || dueAt >= this.#startsDueAt) return;
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    if (this.#startTimer !== null) clearTimeout(this.#startTimer);
     this.#startsDueAt = dueAt;
-    this.#timer = setTimeout(
+    this.#startTimer = setTimeout(
       () => {
         this.#startsDueAt = Infinity;
         this.#flush();
@@ -179,7 +183,7 @@ export class Reports {
     const starts = isDue ? ready.slice(0, MAX_PER_PROPOSAL) : [];
     for (const [key, start] of starts) {
       this.#starts.delete(key);
-      this.#unsettled.set(key, start);
+      this.#unsettledStarts.set(key, start);
     }
     if (starts.length > 0) void this.#proposeStarts(starts);
     if (ends.length > 0) void this.#proposeEnds(ends);
@@ -196,20 +200,23 @@ export class Reports {
     const ends = oldest.slice(0, MAX_PER_PROPOSAL);
     for (const [key, event] of ends) {
       this.#ends.delete(key);
-      this.#proposing.set(key, event);
+      this.#proposingEnds.set(key, event);
     }
     if (this.#ends.size > 0) this.#endsDueAt = 0;
     return ends;
   }
 
-  /** A success whose log lacks its copies fails the whole proposal, so other ends are proposed without it. */
+  /**
+   * Whether this end may have to wait until its log has enough copies. Such a success fails the whole proposal, so
+   * other ends are proposed without it.
+   */
   #mayWaitForCopies(event: EndedEvent): boolean {
     if (!this.#delayed.has(event) || event.end.outcome !== 'succeeded' || event.end.silent === true) return false;
     const job = this.#assignments.job(event.job);
     return job === undefined || !isLive(job) || job.cancel === null;
   }
 
-  /** A start is dropped once its end is known, because the end includes the start. */
+  /** Proposes starts. After a failure, a start is retried only until its end is known, because the end includes it. */
   async #proposeStarts(starts: readonly (readonly [string, Start])[]): Promise<void> {
     try {
       const results = await this.#sink.started(starts.map(([, { event, incarnation }]) => ({ ...event, incarnation })));
@@ -217,7 +224,7 @@ export class Reports {
       for (const [i, [key, { event }]] of starts.entries()) {
         const result = results[i];
         if (result?.ok === false) this.#logger.info({ ...logFields(event), code: result.code }, 'a start was refused');
-        this.#unsettled.delete(key);
+        this.#unsettledStarts.delete(key);
       }
     } catch (error) {
       this.#logger.info({ err: error, count: starts.length }, 'starts could not be committed; trying again');
@@ -226,12 +233,13 @@ export class Reports {
   }
 
   #startAgain(starts: readonly (readonly [string, Start])[]): void {
-    for (const [key, start] of starts) if (this.#unsettled.delete(key)) this.#starts.set(key, start);
+    for (const [key, start] of starts) if (this.#unsettledStarts.delete(key)) this.#starts.set(key, start);
     this.#armForStarts();
   }
 
   async #proposeEnds(ends: readonly (readonly [string, EndedEvent])[]): Promise<void> {
-    // Each try to store copies can take as long as several timeouts.
+    // Other ends do not wait for a proposal that needs copies, because each try to store them can take as long as
+    // several timeouts.
     const isAwaited = !ends.some(([, event]) => this.#mayWaitForCopies(event));
     if (isAwaited) this.#endsInFlight = true;
     else this.#reviewEnds();
@@ -242,14 +250,14 @@ export class Reports {
       for (const [i, [key, event]] of ends.entries()) {
         const result = results[i];
         if (result?.ok === false) this.#logger.info({ ...logFields(event), code: result.code }, 'an end was refused');
-        this.#proposing.delete(key);
+        this.#proposingEnds.delete(key);
         this.#settled(event, result?.ok ? result.keepMs : undefined);
       }
     } catch (error) {
       this.#logger.warn({ err: error, count: ends.length }, 'ends could not be committed; trying again');
       setTimeout(() => {
         for (const [key, event] of ends) {
-          this.#proposing.delete(key);
+          this.#proposingEnds.delete(key);
           if (isUnavailable(error)) this.#delayed.add(event);
           this.ended(event, 'free');
         }

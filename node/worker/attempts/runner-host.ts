@@ -40,11 +40,14 @@ interface Session {
   readonly incarnation: Incarnation;
   readonly pid: number;
   abilities: CurrentOffer;
-  /** The runner process is ending its jobs, and a registration would bring it new ones. */
+  /** Set while the runner process is ending its jobs. A registration would then bring it new ones. */
   isTerminated?: true;
-  /** Changes of the offer are registered one at a time, so that an earlier one cannot overtake a later one. */
+  /**
+   * Whether a changed offer is being registered. Changes are registered one at a time, so that an earlier one cannot
+   * overtake a later one.
+   */
   isPublishing?: boolean;
-  /** Stays `no` while the machine cannot run jobs with the default isolation. */
+  /** The state of the registration. It stays `no` while the machine cannot run jobs with the default isolation. */
   registered: 'no' | 'pending' | 'yes';
   /** The level of the cluster when the last registration was sent. */
   level: number;
@@ -64,9 +67,14 @@ export interface RunnerHostDependencies extends Omit<LifecycleDependencies, 'run
 export interface RunnerHostOptions extends WantedIsolation, DeclaredResources {
   readonly labels: Readonly<Record<string, string>>;
   readonly leaseMs: number;
-  /** It registers only when all allowed isolations were tried. A pool removes a machine that lacks one. */
+  /**
+   * Whether the runner registers only after all allowed isolations were tried. A pool removes a machine that lacks one.
+   */
   readonly awaitsProbes?: boolean;
-  /** What its pool declares. If one does not work, it registers with the cause, so that the pool can report it. */
+  /**
+   * The isolations that the machine's pool declares. If one does not work, the runner registers with the cause, so that
+   * the pool can report it.
+   */
   readonly declaredIsolations?: readonly Isolation[];
 }
 
@@ -83,7 +91,7 @@ export class RunnerHost {
   #session: Session | null = null;
   /** Resolves once the state includes everything from before the restart: the state on disk may be older. */
   #caughtUp: Promise<void> = Promise.resolve();
-  /** Nothing is connected or registered any more. */
+  /** Whether the host is stopping, after which it neither connects nor registers. */
   #stopped = false;
   /** When the lease of the runner process ends, as far as this run of the node knows. */
   #leaseEnd = Infinity;
@@ -117,7 +125,7 @@ export class RunnerHost {
       incarnation: () => this.#session?.incarnation ?? null,
       succeeded: (incarnation) => void this.#tryToRegister(incarnation),
     });
-    dependencies.offer.onChange((abilities) => void this.#offer(abilities));
+    dependencies.offer.onChange((abilities) => void this.#updateOffer(abilities));
     supervisor.onEvent((event) => this.#machineCheck.handles(event) || this.#onEvent(event));
   }
 
@@ -154,7 +162,7 @@ export class RunnerHost {
     return this.#session?.pid ?? null;
   }
 
-  /** Why the machine does not support this isolation; null if it does, or if that is not known yet. */
+  /** Returns why the machine does not support this isolation, or null if it does or if that is not known yet. */
   whyMissing(isolation: Isolation): string | null {
     return this.#session?.abilities.missing[isolation] ?? null;
   }
@@ -176,7 +184,7 @@ export class RunnerHost {
       case 'withdrawn':
         return this.#attempts.withdrawn(event);
       case 'offers':
-        return void this.#offer(this.#reviewOffer(event));
+        return void this.#updateOffer(this.#reviewOffer(event));
       case 'terminated':
         if (this.#session?.incarnation === event.incarnation) this.#session.isTerminated = true;
         return this.#attempts.plannedEnd.terminated(event.incarnation);
@@ -187,35 +195,38 @@ export class RunnerHost {
     }
   }
 
-  /** A snapshot has replaced the state. */
+  /** Compares the attempts with the state after a snapshot has replaced it. */
   restored(): void {
     this.#attempts.dropUnassigned();
     this.#reconcile([]);
     this.#followLevel();
   }
 
-  /** Compares the state with the runner after the state was replaced, or the runner was registered or has a lease again. */
+  /**
+   * Compares the state with the runner process. This is needed after the state was replaced, after a registration, and
+   * when the lease is valid again.
+   */
   #reconcile(held: readonly AttemptKey[]): void {
     this.#machineCheck.review();
     this.#attempts.reconcile(held);
   }
 
-  /** The record of this runner may have changed. */
+  /** Handles a possible change of this runner's record in the state. */
   runnerChanged(): void {
     this.#machineCheck.review();
   }
 
-  /** The attempt is no longer assigned here, and how it ended is not known. */
+  /** Stops an attempt that is no longer assigned here, and whose outcome in the cluster is not known. */
   dropped(attempt: AttemptKey): void {
     this.#attempts.drop(attempt);
   }
 
-  /** As in `PlannedEnd`. */
+  /** Whether the runner process received the node's stop signal too, as when Slurm ends a job. */
   isRunnerTerminated(): Promise<boolean> {
     return this.#attempts.plannedEnd.isRunnerTerminated();
   }
 
-  /** Ends the jobs of a machine that goes away, and reports that. `stop` must follow. */
+  /** Ends the jobs of a machine that goes away, and reports their ends. `stop` must follow. */
   async endJobs(): Promise<void> {
     this.#stopped = true;
     this.#machineCheck.stop();
@@ -267,14 +278,14 @@ export class RunnerHost {
     }
   }
 
-  /** A registration says more at a higher level, so it is repeated. */
+  /** Registers again if the cluster's level has risen, because a registration says more at a higher level. */
   #followLevel(): void {
     const session = this.#session;
     if (session?.registered !== 'yes' || session.level >= this.#dependencies.assignments.level()) return;
     void this.#tryToRegister(session.incarnation);
   }
 
-  /** How a job runs on this machine, or why it cannot. */
+  /** Returns the isolation with which a job runs on this machine, or why it cannot run. */
   #chooseIsolation(spec: JobSpec): Isolation | Obstacle {
     const { obstacle, level } = this;
     const jobObstacle =
@@ -308,8 +319,8 @@ export class RunnerHost {
     return this.#dependencies.offer.review(offered, this.level);
   }
 
-  /** Publishes what has become known after the connection was made. */
-  async #offer(abilities: CurrentOffer): Promise<void> {
+  /** Registers again if the abilities of the runner process have changed since the connection was made. */
+  async #updateOffer(abilities: CurrentOffer): Promise<void> {
     const session = this.#session;
     if (session === null) return;
     const before = this.#describeOffer(session);
@@ -322,7 +333,8 @@ export class RunnerHost {
     session.isPublishing = true;
     while (!this.#stopped && session === this.#session && !session.isTerminated) {
       const offer = this.#describeOffer(session);
-      // A registration ends a pause, which is for `MachineCheck` to decide. With an obstacle it offers nothing.
+      // A registration ends a pause, which only `MachineCheck` may do. A registration with an obstacle is allowed,
+      // because it offers nothing.
       const isPaused = this.obstacle === null && this.#dependencies.assignments.pauseReason() !== null;
       // A registration in progress may have read the earlier value.
       if (session.registered !== 'yes') await sleep(OFFER_PAUSE_MS);
@@ -376,7 +388,8 @@ export class RunnerHost {
     session.level = assignments.level();
     const { android } = session.abilities;
     const custom = { ...this.#options.total.custom, ...android?.custom };
-    // Other machines can run the jobs meanwhile. Attempts that run here are not affected.
+    // With an obstacle the runner offers no resources, so that other machines run the jobs meanwhile. Attempts that
+    // already run here are not affected.
     const total = this.obstacle === null ? { ...this.#options.total, custom } : ZERO;
     const hasDevices = this.#options.devices.length > 0 || android !== undefined;
     const acceptsAssigned = hasDevices && levelHas(Math.min(session.level, session.abilities.level), 'assignedDevices');
@@ -405,13 +418,16 @@ export class RunnerHost {
     }
   }
 
-  /** Limits the jobs that are placed here from now on, even if the first renewal fails. */
+  /**
+   * Grants the lease that begins with a registration. It limits the jobs that are placed here from now on, even if the
+   * first renewal fails.
+   */
   #grantFirstLease(sentAt: number): void {
     const left = Math.max(0, this.#options.leaseMs - (performance.now() - sentAt));
     this.#grantLease(this.#dependencies.lease.canExpire() ? left : null);
   }
 
-  /** @param forMs null: the lease does not expire */
+  /** Passes a lease to the runner process. `forMs` is null if the lease does not expire. */
   #grantLease(forMs: number | null): void {
     const wasOver = !this.#hasLease();
     this.#leaseEnd = performance.now() + (forMs ?? Infinity);

@@ -22,15 +22,15 @@ export interface StartQueueDependencies {
   readonly logger: Logger;
   /** Starts the attempt on the runner. */
   readonly begin: (job: LiveJob) => void;
-  /** Lets the attempt wait in the runner process. @returns false if that is not possible */
+  /** Lets the attempt wait in the runner process. Returns false if that is not possible. */
   readonly sendAhead: (job: LiveJob, after: AttemptKey) => boolean;
-  /** As in `RunnerSupervisor`. */
+  /** Asks the runner process not to start an attempt that waits there. */
   readonly withdraw: (attempt: AttemptKey) => void;
 }
 
 interface Waiting {
   job: LiveJob;
-  /** Null while it is being withdrawn. */
+  /** When the attempt began to wait, by the monotonic clock. Null while it is being withdrawn. */
   since: number | null;
   /** The name of the attempt for which it waits in the runner process; null if it was not sent there. */
   readonly after: string | null;
@@ -67,7 +67,7 @@ export class StartQueue {
     this.#dependencies = dependencies;
   }
 
-  /** An entry that was just applied assigns the job to this runner. */
+  /** Starts or queues a job that an entry has just assigned to this runner. */
   assigned(job: LiveJob): void {
     const { takesOverFrom } = job.current;
     if (this.#started.has(attemptName(attemptOf(job)))) return;
@@ -78,12 +78,15 @@ export class StartQueue {
     const known = this.#waiting.get(job.id);
     if (known === undefined) return this.#wait(job, predecessor);
     known.job = job;
-    // Its former predecessor was removed, and may be assigned here again with other capacity.
+    // The job's former predecessor was removed, and may be assigned here again with other capacity.
     if (known.after !== null && (predecessor === null || known.after !== attemptName(predecessor)))
       this.#withdraw(known);
   }
 
-  /** The state already contained this assignment. @param held whether the runner holds the attempt */
+  /**
+   * Handles an assignment that the state already contained.
+   * @param held whether the runner process holds the attempt
+   */
   found(job: LiveJob, held: 'held' | 'notHeld'): void {
     if (this.#started.has(attemptName(attemptOf(job)))) return;
     if (job.current.takesOverFrom === undefined || held === 'held') return this.#begin(job);
@@ -96,14 +99,17 @@ export class StartQueue {
     void this.#handBack([job]);
   }
 
-  /** Handles the end of an attempt. @returns `passedOn` if a successor started on its capacity */
+  /**
+   * Handles the end of an attempt.
+   * @returns `passedOn` if a successor has started on its capacity
+   */
   ended(attempt: AttemptKey & { readonly startedAt: Timestamp | null }): 'passedOn' | 'free' {
     const name = attemptName(attempt);
     const isStarted = this.#started.has(name);
     if (isStarted) this.#ended.add(name);
     const sent = attempt.startedAt === null ? undefined : this.#sentAhead.get(name);
     if (sent !== undefined) {
-      // The runner process has started it, or `withdrawn` follows.
+      // The runner process has started the successor, or `withdrawn` follows.
       this.#remove(sent.job.id);
       this.#started.add(attemptName(attemptOf(sent.job)));
       return 'passedOn';
@@ -116,31 +122,36 @@ export class StartQueue {
     return 'passedOn';
   }
 
-  /** The runner process has confirmed that the attempt does not start there. */
+  /** Handles the confirmation of the runner process that a waiting attempt will not start there. */
   withdrawn(attempt: AttemptKey): void {
     const job = this.#dependencies.assignments.job(attempt.job);
-    // Its predecessor has ended, but it had waited for too long or was dropped with a broken connection.
+    // The predecessor has ended, but the attempt had waited for too long or was dropped with a broken connection.
     if (this.#started.has(attemptName(attempt)) && job?.state === 'assigned' && !isToStop(job)) return this.#begin(job);
     const waiting = this.#waiting.get(attempt.job);
     if (waiting?.since !== null) return;
     this.#remove(attempt.job);
-    if (this.#withdrawn.push(waiting.job) > 1) return;
+    this.#withdrawn.push(waiting.job);
+    // The first job of this turn has already scheduled the hand-back for all.
+    if (this.#withdrawn.length > 1) return;
     queueMicrotask(() => void this.#handBack(this.#withdrawn.splice(0)));
   }
 
-  /** The job must not start any more. */
+  /** Keeps a waiting job from starting. */
   stopped(id: JobId): void {
     this.#remove(id);
   }
 
-  /** The attempt is no longer in the state. */
+  /** Forgets an attempt that is no longer in the state. */
   gone(attempt: AttemptKey): void {
     this.#remove(attempt.job);
     this.#ended.delete(attemptName(attempt));
     this.#started.delete(attemptName(attempt));
   }
 
-  /** Forgets all other attempts. @returns those of them that may still run, or wait in the runner process */
+  /**
+   * Forgets all attempts except the named ones.
+   * @returns the forgotten attempts that may still run, or wait in the runner process
+   */
   keepOnly(names: ReadonlySet<string>): readonly AttemptKey[] {
     const isGone = (attempt: AttemptKey): boolean => !names.has(attemptName(attempt));
     const goneOf = (all: Iterable<Waiting>) => Array.from(all, ({ job }) => attemptOf(job)).filter(isGone);
@@ -173,7 +184,7 @@ export class StartQueue {
     const waiting = { job, since: performance.now(), after: isSent ? attemptName(predecessor) : null };
     this.#waiting.set(job.id, waiting);
     if (waiting.after !== null) this.#sentAhead.set(waiting.after, waiting);
-    this.#arm();
+    this.#scheduleReview();
   }
 
   #remove(id: JobId): void {
@@ -194,7 +205,7 @@ export class StartQueue {
     this.#dependencies.begin(job);
   }
 
-  #arm(): void {
+  #scheduleReview(): void {
     if (this.#stopped) return;
     this.#timer ??= setTimeout(() => {
       this.#timer = null;
@@ -207,7 +218,7 @@ export class StartQueue {
     const late: LiveJob[] = [];
     for (const waiting of this.#waiting.values()) {
       if (waiting.since === null) continue;
-      if (now - waiting.since < HAND_BACK_AFTER_MS) this.#arm();
+      if (now - waiting.since < HAND_BACK_AFTER_MS) this.#scheduleReview();
       else if (waiting.after === null) late.push(waiting.job);
       else this.#withdraw(waiting);
     }

@@ -35,11 +35,11 @@ export interface StarterDependencies {
 }
 
 export interface StarterOptions extends MachineSettings {
-  /** How a job runs on this machine, or why it cannot. */
+  /** Returns the isolation with which a job runs on this machine, or why it cannot run. */
   readonly isolation: (spec: JobSpec) => Isolation | Obstacle;
   /** Whether the connected runner process can mount kept inputs for this isolation. */
   readonly hasOverlay: (isolation: Isolation) => boolean;
-  /** The incarnation of the connected runner process, or null if there is none or the node is stopping. */
+  /** Returns the incarnation of the connected runner process, or null if there is none or the node is stopping. */
   readonly incarnation: () => Incarnation | null;
   /** Called for an attempt that could not start because inputs, secrets or an image are missing. */
   readonly failed: (event: Extract<RunnerEvent, { kind: 'ended' }>) => void;
@@ -51,15 +51,15 @@ type PreparedParts = Pick<Assignment, 'inputs' | 'keptInputs' | 'images' | 'comm
 const NOTHING = { kind: 'ready' } as const;
 
 /**
- * Passes attempts with their secrets to the runner, and those with inputs, an image or the command line once these are
- * prepared. Repeated calls for the same attempt have no effect.
+ * Passes attempts with their secrets to the runner process. If an attempt needs inputs, an image or the command line,
+ * these are prepared first. Repeated calls for the same attempt have no effect.
  */
 export class Starter {
   readonly #dependencies: StarterDependencies;
   readonly #options: StarterOptions;
   /**
-   * Attempts with secrets or a preparation that were started, and all attempts that the runner held when it was
-   * connected.
+   * The attempts that `begin` ignores: those with secrets or a preparation that were already begun, and all that the
+   * runner process held when it was connected.
    */
   readonly #claimed = new Set<string>();
   /** Attempts that wait until the runner process of an earlier version is replaced. */
@@ -114,7 +114,7 @@ export class Starter {
     if (isWanted && failure !== undefined) this.#fail(job, failure.end);
   }
 
-  /** Null if the inputs of the job cannot be mounted. */
+  /** Returns how the inputs of the job can be mounted as an overlay, or null if they cannot. */
   #planOverlay(
     { spec }: LiveJob,
     isolation: Isolation,
@@ -151,7 +151,7 @@ export class Starter {
   /**
    * Passes a successor to the runner process, where it waits for its predecessor.
    * @param offered the isolations that are known to work
-   * @returns false if it needs something that `begin` prepares
+   * @returns false if the successor needs something that `begin` prepares
    */
   sendAhead(job: LiveJob, after: AttemptKey, offered: readonly Isolation[]): boolean {
     const { spec } = job;
@@ -164,14 +164,14 @@ export class Starter {
     return true;
   }
 
-  /** A runner process that holds these attempts was connected. */
+  /** Resets the bookkeeping for a newly connected runner process, which holds the given attempts. */
   connected(held: readonly AttemptKey[]): void {
     this.#claimed.clear();
     this.#heldBack.clear();
     for (const attempt of held) this.#claimed.add(attemptName(attempt));
   }
 
-  /** Begins the attempts that were held back; to be called when the abilities of the runner process have changed. */
+  /** Begins the attempts that were held back. Call it when the abilities of the runner process have changed. */
   resume(): void {
     const jobs = [...this.#heldBack.values()];
     this.#heldBack.clear();
@@ -189,7 +189,7 @@ export class Starter {
     this.#heldBack.delete(attemptName(attempt));
   }
 
-  /** A failed preparation aborts the other one. */
+  /** Awaits the preparation of the inputs or of the image. If it fails, the other one is aborted. */
   async #stopIfFailed<Result extends Prepared | PreparedImages>(
     job: LiveJob,
     preparing: Promise<Result>,
@@ -217,13 +217,15 @@ export class Starter {
   }
 }
 
+/** Whether the cluster wants the attempt stopped, because its job is cancelled or preempted. */
 export function isToStop({ cancel, preempt }: LiveJob): boolean {
   return cancel !== null || preempt !== undefined;
 }
 
 /**
- * Input files belong to the user of the node and are read-only, which that user and the root of a container can change.
- * Plain processes share them nevertheless, because nothing else separates them either.
+ * Decides whether a job shares its input files with other jobs. Input files belong to the user of the node and are
+ * read-only, which that user and the root of a container can change. Plain processes share them nevertheless, because
+ * nothing else separates such processes either.
  * @param jobUser the user as which jobs run; null for that of this process, or `nobody` for a sandbox of root
  */
 export function chooseInputSharing(isolation: Isolation, jobUser: string | null): InputSharing {

@@ -32,28 +32,31 @@ export interface Control {
 
 /** What the cluster has decided for this machine. It may be older than the latest decision. */
 export interface Assignments {
-  /** The jobs that are assigned to this machine or run on it. */
+  /** Returns the jobs that are assigned to this machine or run on it. */
   list(): readonly LiveJob[];
   count(): number;
-  /** A job that is or was assigned here; undefined once it is final. */
+  /** Returns a job that is or was assigned here, or undefined once it is final. */
   job(id: JobId): UnfinishedJob | undefined;
-  /** The job that takes over the capacity of this one when it ends. */
+  /** Returns the job that takes over the capacity of this one when it ends. */
   successorOf(id: JobId): JobId | undefined;
-  /** Why the cluster assigns no jobs to this machine until it registers again; null if it does. */
+  /** Returns why the cluster assigns no jobs to this machine until it registers again, or null if it is not paused. */
   pauseReason(): string | null;
   memoryRule(queue: string): NonNullable<QueueSettings['memory']>;
-  /** The level of the cluster. */
+  /** Returns the level of the cluster. */
   level(): number;
-  /** Resolves once the answers include every decision from before the call. @throws Fault */
+  /**
+   * Resolves once the answers include every decision from before the call.
+   * @throws Fault
+   */
   catchUp(): Promise<void>;
 }
 
 export type EndedEvent = Extract<RunnerEvent, { kind: 'ended' }>;
 
 export interface Logs {
-  /** For a log that takes time to send: the end is reported once this resolves. It never rejects. */
+  /** Sends a log that takes time to deliver. The end is reported once the promise resolves, and it never rejects. */
   deliver?(event: EndedEvent): Promise<unknown> | undefined;
-  /** The end of an attempt with output is committed. */
+  /** Called when the end of an attempt with output is committed. */
   ended(attempt: AttemptKey): void;
 }
 
@@ -70,7 +73,10 @@ export interface Registration {
   readonly ended: readonly JobId[];
 }
 
-/** `keepMs`: the end has made a job with a short retention final, so its log is not needed after this time. */
+/**
+ * The cluster's answer to a report. `keepMs` is set if an end has made a job with a short retention final; its log is
+ * not needed after that time.
+ */
 export type ReportResult = { readonly ok: true; readonly keepMs?: number } | Refusal;
 
 /**
@@ -80,14 +86,14 @@ export type ReportResult = { readonly ok: true; readonly keepMs?: number } | Ref
 export interface ReportSink {
   register(registration: Registration): Promise<ReportResult>;
   /**
-   * The cluster assigns no further jobs to this runner process.
-   * @param what `process`: another one may be registered at the same time
+   * Asks the cluster to assign no further jobs to this runner process.
+   * @param what `process` if only the process stops, so that another one may be registered at the same time
    */
   stop(incarnation: Incarnation, what: 'process' | 'machine'): Promise<void>;
   started(starts: readonly AttemptStart[]): Promise<readonly ReportResult[]>;
   /**
-   * The cluster may assign the next jobs in the same step.
-   * @param ahead `some`: also jobs for which there is no capacity yet
+   * Reports ends. The cluster may assign the next jobs in the same step.
+   * @param ahead `some` to also get jobs for which there is no capacity yet
    */
   ended(ends: readonly EndedEvent[], ahead: 'some' | 'none'): Promise<readonly ReportResult[]>;
   /** Returns jobs that have not started to the queue, in this order, unless they have changed. */
@@ -95,9 +101,9 @@ export interface ReportSink {
 }
 
 export interface Lease {
-  /** `unknown`: the cluster does not consider this incarnation alive. It never throws. */
+  /** Renews the lease, and never throws. `unknown` means that the cluster does not consider this incarnation alive. */
   renew(incarnation: Incarnation, timeoutMs: number): Promise<'renewed' | 'unknown' | 'unreachable'>;
-  /** False if this machine is the whole cluster, so that no other could declare it lost. */
+  /** Returns false if this machine is the whole cluster, so that no other could declare it lost. */
   canExpire(): boolean;
 }
 
@@ -106,13 +112,13 @@ export type RevealedSecret =
   | { readonly kind: 'missing'; readonly reason: string };
 
 export interface Secrets {
-  /** The current value, also if it was changed after the job was submitted. */
+  /** Returns the current value of a secret, even if it was changed after the job was submitted. */
   reveal(secret: Pick<Secret, 'project' | 'name'>): RevealedSecret;
-  /** The environment variables with which an attempt reaches the API. */
+  /** Returns the environment variables with which an attempt reaches the API. */
   apiEnvironment(attempt: JobAttempt): Readonly<Record<string, string>>;
-  /** The routes of layers whose addresses the job gets; null if there are none. */
+  /** Returns the routes of layers whose addresses the job gets, or null if there are none. */
   routePaths(job: LiveJob): RoutePaths | null;
-  /** The span of the current attempt, if the cluster exports traces. */
+  /** Returns the span of the current attempt, if the cluster exports traces. */
   traceparent?(job: LiveJob): string | undefined;
 }
 
@@ -121,7 +127,10 @@ export type StoredCache = Pick<ContentName, 'project' | 'name' | 'digest' | 'byt
 export interface CacheNames {
   /** Finds at least the caches that were stored before the jobs of this machine were assigned. */
   find(project: string, wanted: WantedName): Promise<ContentName | null>;
-  /** @throws Rejection; Fault */
+  /**
+   * Stores the name of a cache that a job has written.
+   * @throws Rejection or Fault
+   */
   set(cache: StoredCache, job: JobId): Promise<void>;
   /** Delays the expiry of a cache. It returns at once and never fails. */
   recordUse(cache: ContentName): void;
@@ -129,7 +138,10 @@ export interface CacheNames {
 
 /** The registry of the cluster. */
 export interface ImageNames {
-  /** The manifest with this tag or digest. @throws Fault */
+  /**
+   * Looks up the manifest with this tag or digest.
+   * @throws Fault
+   */
   find(
     repository: Repository,
     reference: string,
@@ -139,7 +151,7 @@ export interface ImageNames {
 /** Images of other registries, which the cluster fetches and keeps as blobs. */
 export interface ImageMirror {
   has(registry: string): boolean | Promise<boolean>;
-  /** @param reference a tag or a digest */
+  /** Returns the manifest that `reference`, a tag or a digest, names. */
   manifest(
     repository: MirroredRepository,
     reference: string,

@@ -10,23 +10,26 @@ import { encodeFrame, refusal, type RunnerSupervisor } from '../../runner/index.
 import { ResumableExec } from './resumable-exec.ts';
 
 const inAttempt = {
-  /** The principal of the client. No other can resume the process. */
+  /** The principal of the client. No other principal can resume the process. */
   by: text,
   job: jobId,
   attempt: count,
-  /** With `id`, nothing is started: the client returns to that process. Absent: the process ends with the stream. */
+  /**
+   * Makes the process resumable; without this field it ends with the stream. With `id`, nothing is started, and the
+   * client returns to that process.
+   */
   resumable: z.object({ project: text, window: count.optional(), id: text.optional() }).optional(),
 };
 
 export const execRequest = z.union([
   z.object({
     ...inAttempt,
-    /** Members of earlier versions pass on commands with NUL. */
+    /** The words may contain NUL, because members of earlier versions pass on such commands. */
     command: commandWords.min(1),
     terminal: z.object({ columns: count, rows: count, type: text }).nullable(),
     role: z.literal('job').optional(),
   }),
-  /** From level 5. */
+  /** A connection to a port, from level 5. */
   z.object({ ...inAttempt, port: tcpPort }),
 ]);
 /** A request for a process or a port in an attempt, as members send it to the one that runs the attempt. */
@@ -36,7 +39,7 @@ export const EXEC = new MemberProtocol([defineStream('exec', execRequest)]);
 
 export interface ExecHereDependencies {
   readonly logger: Logger;
-  /** Null while this node has no runner process. */
+  /** Returns null while this node has no runner process. */
   readonly supervisor: () => Pick<RunnerSupervisor, 'openExec'> | null;
 }
 
@@ -52,7 +55,10 @@ export class ExecHere {
   readonly #dependencies: ExecHereDependencies;
   readonly #options: ExecHereOptions;
   readonly #resumable = new Map<string, ResumableExec>();
-  /** Unlike that of the runner process, it includes those that have not started or have exited. */
+  /**
+   * Limits the resumable processes. Unlike the runner process, it also counts those that have not started or have
+   * exited.
+   */
   readonly #count = new SharedLimit('execProcesses');
 
   constructor(dependencies: ExecHereDependencies, options: ExecHereOptions) {
@@ -60,7 +66,10 @@ export class ExecHere {
     this.#options = options;
   }
 
-  /** @throws Rejection `notSupported`, `tooManyRequests`, `wrongState`; Fault `runnerUnavailable` */
+  /**
+   * Starts or resumes a process, or connects to a port, and returns the stream of its messages.
+   * @throws Rejection `notSupported`, `tooManyRequests`, `wrongState`; Fault `runnerUnavailable`
+   */
   open(request: MemberExec): Duplex {
     const { by, job, resumable } = request;
     if (resumable === undefined) return this.#start(request);

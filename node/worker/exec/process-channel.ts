@@ -20,10 +20,10 @@ type Read = { readonly kind: 'read'; readonly bytes: number };
 
 /** A process in a running job on any machine. */
 export interface ProcessChannel {
-  /** Resolves when more may be sent. */
+  /** Sends a message, and resolves when more may be sent. */
   send(message: ToMachine): Promise<void>;
   /**
-   * Ends with `exited`; if the process is resumable, only once the client has hung up.
+   * Yields the messages up to `exited`. If the process is resumable, they end only once the client has hung up.
    * @throws Rejection or Fault when the process was not started; Fault `peerUnreachable` when the connection broke
    */
   messages(): AsyncGenerator<FromMachine, void>;
@@ -32,7 +32,7 @@ export interface ProcessChannel {
 }
 
 const MESSAGE_LENGTH_MAX = 4096;
-/** The other codes would make a client doubt its own request or token. */
+/** The rejections that are passed on from a worker. Other codes would make a client doubt its own request or token. */
 const WORKER_REJECTIONS = ['wrongState', 'notSupported', 'tooManyRequests', 'needsUpgrade', 'tooLarge'] as const;
 
 const fromWorker = z.discriminatedUnion('kind', [
@@ -54,8 +54,9 @@ const fromWorker = z.discriminatedUnion('kind', [
 ]);
 
 /**
- * @param stream as `RunnerSupervisor.openExec` returns it, also from another member
- * @param machine `worker`: what it sends is checked
+ * Wraps the byte stream of a process in a channel of messages.
+ * @param stream as `RunnerSupervisor.openExec` returns it, possibly through another member
+ * @param machine with `worker`, the received messages are validated
  */
 export function processChannel(stream: Duplex, machine: 'member' | 'worker' = 'member'): ProcessChannel {
   // Errors are thrown by `messages`.
@@ -99,7 +100,10 @@ export function processChannel(stream: Duplex, machine: 'member' | 'worker' = 'm
   };
 }
 
-/** @throws a validation error */
+/**
+ * Validates a message of a worker, and limits the error codes that it can report.
+ * @throws a validation error
+ */
 function checked(value: unknown): FromMachine {
   const message = fromWorker.parse(value);
   if (message.kind !== 'refused') return message;

@@ -10,7 +10,7 @@ import { type FromMachine, processChannel, type ToMachine } from './process-chan
 export interface ResumableExecDependencies {
   /** Starts the process, as `RunnerSupervisor.openExec`. Called at most once. */
   readonly start: () => Duplex;
-  /** Called once, when it can no longer be resumed. */
+  /** Called once, when the process can no longer be resumed. */
   readonly done: () => void;
 }
 
@@ -54,8 +54,9 @@ export class ResumableExec {
       returned.destroy();
       if (this.#client === client) this.#detach();
     });
+    // An error needs no handling of its own, because `close` follows it.
     client.on('error', () => {}).once('end', () => client.destroy());
-    client.on('drain', () => this.#flow());
+    client.on('drain', () => this.#updateFlowControl());
     this.#listen(client);
 
     this.#input.rewind(this.#read.reported);
@@ -72,7 +73,9 @@ export class ResumableExec {
     this.#expiry = setTimeout(() => this.#end(hungUp()), LIMITS.execResumeMs).unref();
   }
 
-  /** The client is never paused, because `read` and `hangUp` must not wait behind input. */
+  /**
+   * Handles the client's messages. The client is never paused, because `read` and `hangUp` must not wait behind input.
+   */
   #listen(client: Duplex): void {
     const decoder = createFrameDecoder<ToMachine>();
     client.on('data', (chunk: Buffer) => {
@@ -94,7 +97,7 @@ export class ResumableExec {
     switch (message.kind) {
       case 'read':
         this.#output.acknowledge(message.bytes);
-        return this.#flow();
+        return this.#updateFlowControl();
       case 'input':
         return this.#forwardInput(this.#process, { kind: 'input', data: this.#input.accept(message.data) });
       case 'endOfInput':
@@ -113,7 +116,7 @@ export class ResumableExec {
     const bytes = message.kind === 'input' ? message.data.length : 0;
     process.write(encodeFrame(message), () => {
       this.#read.accepted += bytes;
-      this.#flow();
+      this.#updateFlowControl();
     });
   }
 
@@ -131,7 +134,7 @@ export class ResumableExec {
     }
   }
 
-  #flow(): void {
+  #updateFlowControl(): void {
     this.#outputRoom.notify();
     const bytes = this.#read.accepted - this.#read.reported;
     if (bytes === 0 || this.#client?.writableNeedDrain) return;

@@ -1,10 +1,9 @@
+// These functions decide how an attempt ends if its inputs cannot be written or its outputs cannot be stored.
 import { OUTPUTS_NOT_KEPT } from '../../../src/api/views/attempt-outputs.ts';
 import { errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
-
-/** How attempts end whose inputs cannot be written or whose outputs cannot be stored. */
 
 /** How long an ended attempt waits for enough members to store its outputs and its log. */
 export const COPIES_WAIT_MS = 10 * 60_000;
@@ -27,7 +26,7 @@ export function isUnavailable(error: unknown): boolean {
   return error.code === 'blobUnavailable' || error.code === 'peerUnreachable' || isBucketFault(error);
 }
 
-/** How long an ended attempt waits until its outputs or its log can be stored, if `isUnavailable` holds for the error. */
+/** Returns how long an ended attempt waits to store its outputs or its log after an error that `isUnavailable`. */
 export function storingWaitMs(error: unknown): number {
   return isBucketFault(error) ? LIMITS.bucketWaitMs : COPIES_WAIT_MS;
 }
@@ -46,15 +45,15 @@ export function endWithoutInputs(error: unknown, { shared }: Pick<LiveJob, 'shar
   return withCause(end, error);
 }
 
-/** The hash of the missing input that the reason of an attempt names; null if it names none. */
+/** Returns the hash of the missing input that the reason of an attempt names, or null if it names none. */
 export function missingInputOf(reason: string): string | null {
   return /^its inputs: .*?\bblob \w+:([0-9a-f]+)/.exec(reason)?.[1] ?? null;
 }
 
 /**
- * An attempt that succeeded becomes `lost`, so that it runs again, if members are unreachable, or if this machine is at
- * fault and its runner will be paused. Otherwise it becomes `failed`, also when the blob space is full. Other attempts
- * keep their outcome.
+ * Returns the end of an attempt whose outputs could not be stored. A success becomes `lost`, so that the job runs
+ * again, if members are unreachable, or if this machine is at fault and its runner will be paused. Otherwise a success
+ * becomes `failed`, also when the blob space is full. Other outcomes stay.
  */
 export function endWithoutOutputs(error: unknown, end: AttemptEnd, runner: 'mayBePaused' | 'staysActive'): AttemptEnd {
   const why = `${OUTPUTS_NOT_KEPT}: ${errorMessage(error)}`;

@@ -7,14 +7,20 @@ import type { Outputs } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import type { TreePart } from '../../blobs/index.ts';
 
-/** Each tree costs a worker some round trips, and a job that links a program has one tree for each object. */
+/**
+ * The number of trees that are looked up concurrently. Each tree costs a worker some round trips, and a job that links
+ * a program has one tree for each object.
+ */
 export const PARTS_AT_ONCE = 8;
 
 export interface JobWithOutputs {
   readonly past: readonly { readonly outputs?: Pick<Outputs, 'rootDigest'> }[];
 }
 
-/** The trees that a job finds in its work folder. @throws Rejection `notFound` for a job that is no longer kept */
+/**
+ * Returns the trees that a job finds in its work folder.
+ * @throws Rejection `notFound` if a job whose outputs it needs is no longer kept
+ */
 export async function inputParts(
   { inputs }: Pick<JobSpec, 'inputs'>,
   findJob: (id: JobId) => Promise<JobWithOutputs | null>,

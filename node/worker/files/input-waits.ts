@@ -12,7 +12,7 @@ export class InputWaits {
     this.#reasons.delete(attemptName(attempt));
   }
 
-  /** Null when the attempt does not wait. */
+  /** Returns why the attempt waits, or null if it does not. */
   reasonOf(attempt: AttemptKey): string | null {
     return this.#reasons.get(attemptName(attempt)) ?? null;
   }

@@ -23,15 +23,15 @@ export interface JobCachesDependencies extends StoredCachesDependencies, Pick<Ca
 }
 
 export interface JobCachesOptions extends StoredCachesOptions {
-  /** Whether this machine runs plain processes as another user than this process: that of `--job-user`. */
+  /** Whether this machine runs plain processes as the user of `--job-user`, and not as the user of this process. */
   readonly hasPlainUser: boolean;
 }
 
 type JobWithCaches = CacheOfJob['job'];
 
 /**
- * The caches of the jobs of this machine. The cluster stores each as a tree, and the machine renames its folder from one
- * job to the next. A cache failure never fails a job: it runs without the cache.
+ * The caches of the jobs of this machine. The cluster stores each as a tree, and the machine renames its folder from
+ * one job to the next. A failure of a cache never fails a job, which then runs without the cache.
  */
 export class JobCaches {
   readonly #dependencies: JobCachesDependencies;
@@ -71,6 +71,7 @@ export class JobCaches {
   async store(job: JobWithCaches, work: string, outcome: AttemptEnd['outcome']): Promise<string | null> {
     const { logger } = this.#dependencies;
     if (job.spec.caches === undefined) return null;
+    // The mark exists only if the caches of this attempt were stored before.
     const earlierWarning = await readFile(storedMarkOf(work), 'utf8').catch(() => null);
     if (earlierWarning !== null) return earlierWarning || null;
 
@@ -128,8 +129,9 @@ export class JobCaches {
   }
 
   /**
-   * Other processes of `--job-user` could hold a folder open, and replace its contents by links while root works there.
-   * They can reach the folders of every process of that user. A sandbox never has one, but an image can start one.
+   * Whether a folder is out of the reach of the processes of `--job-user`. Those could hold a folder open, and replace
+   * its contents by links while root works there. They can reach the folders of every process of that user. A sandbox
+   * never contains such a process, but an image can start one.
    */
   #isPrivate({ spec }: JobWithCaches, { uid }: Stats): boolean {
     const isolation = isolationOf(spec) ?? 'process';
@@ -139,14 +141,18 @@ export class JobCaches {
 }
 
 /**
- * A file with the warning of an attempt whose caches are stored. A node that restarts before the end of the attempt is
- * committed would otherwise store them again, after their folders have been taken away.
+ * Returns the path of the file that marks the caches of an attempt as stored, and holds the warning. A node that
+ * restarts before the end of the attempt is committed would otherwise store them again, after their folders have been
+ * moved away.
  */
 function storedMarkOf(work: string): string {
   return `${work}.stored`;
 }
 
-/** An attempt that was stopped from outside may have left its caches half written. */
+/**
+ * Whether a cache is stored after this outcome. An attempt that was stopped from outside does not count as finished,
+ * because it may have left its caches half written.
+ */
 function isStoredAfter(outcome: AttemptEnd['outcome'], { mode, on = 'succeeded' }: JobCache): boolean {
   if (mode === 'read') return false;
   return on === 'finished' ? outcome === 'succeeded' || outcome === 'failed' : outcome === on;

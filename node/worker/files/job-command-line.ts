@@ -7,25 +7,31 @@ import { OPEN_FOLDER_MODE, OWN_FOLDER_MODE, runnerRoot } from '../../platform/at
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { readTool } from '../../platform/run-tool.ts';
 
-/** A single executable runs a file instead of unpacking itself if it is below `quorate/BUILD/lib` (`executable.ts`). */
+/**
+ * The folder of the installed builds. A single executable runs a file instead of unpacking itself if it is below
+ * `quorate/BUILD/lib` (see `executable.ts`).
+ */
 const BUILDS = 'quorate';
 const BUILD_DIGITS = 16;
 const BUNDLE_TIMEOUT_MS = 120_000;
 const READABLE = 0o644;
 const EXECUTABLE = 0o755;
-/** Jobs need no console. In a bundle, `node_modules` has only Node's cache of compiled code. */
+/**
+ * The entries of a bundle that are not copied. Jobs need no console, and `node_modules` has only Node's cache of
+ * compiled code.
+ */
 const LEFT_OUT: ReadonlySet<string> = new Set(['console.json', 'node_modules']);
 const WITH_CONTENTS = { recursive: true, force: true } as const;
 
 export interface JobCommandLineDependencies {
-  /** As `installCommandLine`. */
+  /** Installs the command in a folder, as `installCommandLine` does. */
   readonly install: (folder: string) => Promise<void>;
   readonly warnings: Pick<NodeWarnings, 'set'>;
 }
 
 /**
  * The `quorate` command for the jobs of this machine. It is installed when the first job asks for it after the start of
- * the node, always in the same folder: jobs that outlive a restart have that in their PATH, or mounted.
+ * the node. The folder is always the same, because jobs that outlive a restart have it in their PATH or mounted.
  */
 export class JobCommandLine {
   readonly #dependencies: JobCommandLineDependencies;
@@ -38,7 +44,10 @@ export class JobCommandLine {
     this.#folder = resolve(runnerRoot(dataDir), 'command-line');
   }
 
-  /** Never rejects. @returns the folder, or null if the job has to run without the command */
+  /**
+   * Installs the command if necessary. Never rejects.
+   * @returns the folder, or null if the job has to run without the command
+   */
   async prepare(): Promise<string | null> {
     if (this.#isInstalled && existsSync(this.#folder)) return this.#folder;
     this.#installing ??= this.#install().finally(() => (this.#installing = null));
@@ -86,7 +95,7 @@ export async function installCommandLine(folder: string): Promise<void> {
   }
 }
 
-/** @returns the name of its folder, which depends only on the contents */
+/** Copies this program to a folder in `builds`, and returns that folder's name, which depends only on the contents. */
 async function installProgram(builds: string, staging: string): Promise<string> {
   const copy = join(staging, 'program');
   const filter = (path: string): boolean => !LEFT_OUT.has(basename(path));
@@ -106,7 +115,10 @@ async function installProgram(builds: string, staging: string): Promise<string> 
   return build;
 }
 
-/** The folder `lib` of a bundle. A checkout is bundled, which leaves out all that is not part of the program. */
+/**
+ * Returns the folder `lib` of the running bundle. A checkout is bundled first, which leaves out all that is not part of
+ * the program.
+ */
 async function bundledProgram(staging: string): Promise<string> {
   if (!import.meta.filename.endsWith('.ts')) return dirname(import.meta.dirname);
   const bundler = join(import.meta.dirname, '../../../scripts/bundle-program.ts');
@@ -115,7 +127,10 @@ async function bundledProgram(staging: string): Promise<string> {
   return join(bundle, 'lib');
 }
 
-/** It is not in `bin`, where jobs would find a `node` that they did not ask for. */
+/**
+ * Links or copies this process's Node to a path. The path is outside `bin`, where jobs would find a `node` that they
+ * did not ask for.
+ */
 async function installNode(path: string, staging: string): Promise<void> {
   const staged = join(staging, 'node');
   const copy = async (): Promise<void> => {
@@ -128,7 +143,7 @@ async function installNode(path: string, staging: string): Promise<void> {
   await rename(staged, path);
 }
 
-/** The script uses no other programs, because the PATH of a job may have none. */
+/** Writes the script that runs the program. It uses no other programs, because the PATH of a job may have none. */
 async function installScript(path: string, build: string, staging: string): Promise<void> {
   const staged = join(staging, 'script');
   const script = `#!/bin/sh

@@ -37,13 +37,13 @@ import type { InputSharing, JobTrees, OutputPlaces } from '../../blobs/index.ts'
 
 export interface JobFilesDependencies {
   readonly trees: JobTrees;
-  /** Finds a job, unfinished or final. @returns null when there is none with this ID */
+  /** Finds a job, unfinished or final. Returns null if there is none with this id. */
   readonly findJob: (id: JobId) => Promise<JobWithOutputs | null>;
   readonly caches: Pick<JobCaches, 'restore' | 'store'>;
   readonly waits: Pick<InputWaits, 'set' | 'clear'>;
-  /** The level of the cluster. */
+  /** Returns the level of the cluster. */
   readonly level: () => number;
-  /** A resident cache may have folders that are read-only or belong to a user of an image. */
+  /** Also removes folders that are read-only or belong to a user of an image, which a resident cache may have. */
   readonly removeFolder: (path: string) => Promise<void>;
   readonly logger: Logger;
 }
@@ -57,7 +57,7 @@ export type Prepared =
 /** Missing blobs are retried, because their holder may return. After the last retry the attempt is lost. */
 const RETRIES = 2;
 const RETRY_MS = 2_000;
-/** Each retry may write many files again, so the delays grow up to this. */
+/** The longest pause between two retries. The pauses grow, because each retry may write many files again. */
 const LONGEST_PAUSE_MS = 30_000;
 /** How long an attempt waits for inputs that are on unreachable members, before another attempt is made. */
 const HOLDERS_WAIT_MS = 60 * 60_000;
@@ -84,7 +84,10 @@ export class JobFiles {
     this.#kept = new KeptInputs(dependencies, folders);
   }
 
-  /** Removes inputs that an earlier process prepared and did not pass to the runner. @throws a system error */
+  /**
+   * Creates the staging folder, and removes inputs that an earlier process prepared and did not pass to the runner.
+   * @throws a system error
+   */
   static async open(dependencies: JobFilesDependencies, dataDir: string): Promise<JobFiles> {
     const staging = join(dataDir, 'staging');
     await dependencies.removeFolder(staging);
@@ -126,19 +129,19 @@ export class JobFiles {
       const end = endWithoutInputs(error, job);
       if (end.outcome === 'lost')
         this.#dependencies.logger.warn({ err: error }, 'the inputs of a job could not be fetched');
-      return { kind: 'failed', end: await this.#withCause(end, []) };
+      return { kind: 'failed', end: await this.#confirmCause(end, []) };
     } finally {
       this.#working.delete(name);
       this.#dependencies.waits.clear(key);
     }
   }
 
-  /** Aborts the preparation of its inputs, or its wait for members. */
+  /** Aborts the preparation of an attempt's inputs, or its wait for members to store its outputs. */
   stop(attempt: AttemptKey): void {
     this.#working.get(attemptName(attempt))?.abort();
   }
 
-  /** As `KeptInputs.giveBack`. */
+  /** Ends an attempt's loan of kept inputs. Returns null if it has none, and never rejects. */
   release(attempt: AttemptKey): Promise<void> | null {
     return this.#kept.giveBack(attempt);
   }
@@ -178,7 +181,7 @@ export class JobFiles {
         owner: { job, kind: 'outputs' },
         ...this.#kept.layersOf({ job, attempt }),
         ...(isolation === 'isolated' && { isIsolated: true }),
-        ...namedAs(spec),
+        ...digestFunctionOf(spec),
       };
       // A user who cancels a job waits for its end, not for its outputs.
       kept = await (end.outcome === 'cancelled' || cancel !== null
@@ -187,14 +190,14 @@ export class JobFiles {
     } catch (error) {
       this.#dependencies.logger.warn({ err: error, job, attempt }, 'the outputs of a job could not be kept');
       const runner = !levelHas(this.#dependencies.level(), 'pausedRunners') ? 'staysActive' : 'mayBePaused';
-      return await this.#withCause(endWithoutOutputs(error, end, runner), [work, outputs, tmp, overlay]);
+      return await this.#confirmCause(endWithoutOutputs(error, end, runner), [work, outputs, tmp, overlay]);
     }
     const whole = kept === null ? end : { ...end, outputs: kept };
     const problem = await this.#storeCaches({ job, attempt }, { spec, plan }, end);
     return problem === null ? whole : { ...whole, reason: end.reason === null ? problem : `${end.reason}; ${problem}` };
   }
 
-  /** @returns a warning for the user, or null */
+  /** Stores the caches of an attempt, and returns a warning for the user, or null. */
   async #storeCaches(
     attempt: AttemptKey,
     { spec, plan }: Pick<Job, 'spec' | 'plan'>,
@@ -209,13 +212,16 @@ export class JobFiles {
     return await this.#dependencies.caches.store({ id: attempt.job, spec, plan }, work, outcome);
   }
 
-  /** Waits while too few members are reachable, or their disks wait for the bucket. @throws the error of the last try */
+  /**
+   * Stores the outputs, and retries while too few members are reachable or their disks wait for the bucket.
+   * @throws the error of the last try
+   */
   async #keepWithCopies(attempt: AttemptKey, places: OutputPlaces): Promise<Outputs | null> {
     const { waits, logger } = this.#dependencies;
     const began = performance.now();
     const stopped = new AbortController();
     this.#working.set(attemptName(attempt), stopped);
-    // A try can take long. Only the first is not abandoned, because it usually succeeds.
+    // A try can take long, so a stop abandons it. The first try is always completed, because it usually succeeds.
     const abandoned = Promise.withResolvers<never>();
     try {
       for (let retries = 0; ; retries += 1) {
@@ -239,7 +245,10 @@ export class JobFiles {
     }
   }
 
-  /** @throws the error of the last try */
+  /**
+   * Stores the outputs, and retries for up to `waitMs` while this machine is at fault.
+   * @throws the error of the last try
+   */
   async #keep(places: OutputPlaces, waitMs: number): Promise<Outputs | null> {
     const { trees, logger } = this.#dependencies;
     const giveUpAt = performance.now() + waitMs;
@@ -276,10 +285,10 @@ export class JobFiles {
   }
 
   /**
-   * The machine is not the cause if it can store files once those of the attempt are removed: otherwise a job that is
-   * too large for the disk would pause one runner after another.
+   * Checks whether the machine is really the cause of an end. It is not if it can store files once those of the attempt
+   * are removed. Otherwise a job that is too large for the disk would pause one runner after another.
    */
-  async #withCause({ causedBy, ...end }: AttemptEnd, folders: readonly string[]): Promise<AttemptEnd> {
+  async #confirmCause({ causedBy, ...end }: AttemptEnd, folders: readonly string[]): Promise<AttemptEnd> {
     if (causedBy === undefined) return end;
     try {
       const bytes = await this.#dependencies.trees.checkDisk(folders);
@@ -287,12 +296,13 @@ export class JobFiles {
         ? end
         : { ...end, reason: `${end.reason}; the files of the job take ${bytes} bytes of the disk` };
     } catch {
+      // The check has failed even without the attempt's files, so the machine is the cause.
       this.#isDiskFailing = true;
       return { ...end, causedBy };
     }
   }
 
-  /** @returns a function that shows why a job waits for its inputs, and logs the first reason */
+  /** Returns a function that shows why a job waits for its inputs, and logs the first reason. */
   #waitReporter(job: LiveJob): (error: unknown) => void {
     const { waits, logger } = this.#dependencies;
     let isLogged = false;
@@ -304,7 +314,7 @@ export class JobFiles {
   }
 }
 
-/** Decides after each failure to write the inputs of a job whether and when to retry. */
+/** Returns a function that decides, after each failure to write the inputs of a job, whether and when to retry. */
 function inputDelays(
   job: LiveJob,
   { signal, onWait }: { readonly signal: AbortSignal; readonly onWait: (error: unknown) => void },
@@ -321,7 +331,9 @@ function inputDelays(
   };
 }
 
-/** The outputs are named with the digest function of the inputs, because the client looks them up by it. */
-function namedAs({ inputs }: JobSpec): Pick<OutputPlaces, 'digestFunction'> {
+/**
+ * Returns the digest function for the outputs. It is that of the inputs, because the client looks the outputs up by it.
+ */
+function digestFunctionOf({ inputs }: JobSpec): Pick<OutputPlaces, 'digestFunction'> {
   return inputs?.rootDigest === undefined ? {} : { digestFunction: parseName(inputs.rootDigest).function };
 }

@@ -17,14 +17,15 @@ export interface KeptInputsDependencies {
 }
 
 export interface KeptInputsOptions {
-  /** The folder in which inputs are prepared, and the one in which attempts run. */
+  /** The folder in which inputs are prepared. */
   readonly staging: string;
+  /** The folder in which attempts run. */
   readonly attempts: string;
 }
 
-/** For a job whose isolation can mount its inputs. */
+/** How the inputs are provided to a job whose isolation can mount them as an overlay. */
 export interface OverlayPlan {
-  /** As in `LoanTerms`. */
+  /** The owner that the files must have, as in `LoanTerms`. */
   readonly owner: FileOwner | null;
   /** Whether the job runs as that owner, which is known only when its image is here. */
   readonly isOwnerRight: Promise<boolean>;
@@ -37,7 +38,10 @@ export interface OverlayPlan {
 export class KeptInputs {
   readonly #dependencies: KeptInputsDependencies;
   readonly #options: KeptInputsOptions;
-  /** The names of the attempts. After a restart of the node, the runner process removes their folders. */
+  /**
+   * The names of the attempts that have borrowed a folder. After a restart of the node, the runner process removes
+   * these folders.
+   */
   readonly #borrowing = new Set<string>();
 
   constructor(dependencies: KeptInputsDependencies, options: KeptInputsOptions) {
@@ -45,7 +49,10 @@ export class KeptInputs {
     this.#options = options;
   }
 
-  /** Creates the work folder with the inputs in it. @throws as `JobTrees.materialise` */
+  /**
+   * Creates the work folder with the inputs in it.
+   * @throws as `JobTrees.materialise`
+   */
   async borrow(
     attempt: AttemptKey,
     parts: readonly TreePart[],
@@ -80,14 +87,14 @@ export class KeptInputs {
     return inputs;
   }
 
-  /** Null if the work folder of an attempt that has ended was no overlay. */
+  /** Returns the layers of an ended attempt's work folder, or null if that was no overlay. */
   layersOf(attempt: AttemptKey): OverlayFolders | null {
     const { work, overlay, keptInputs } = attemptLayout(this.#options.attempts, attempt);
     return existsSync(overlay) ? { work, inputs: keptInputs } : null;
   }
 
   /**
-   * Completes the caches of an attempt that has ended. Under root, the inputs that the job has moved into one still
+   * Completes the caches of an attempt that has ended. Under root, inputs that the job has moved into a cache still
    * refer to the lower layer.
    * @throws as `JobTrees.detachFolders`
    */
@@ -99,9 +106,9 @@ export class KeptInputs {
   }
 
   /**
-   * Ends the loan of an attempt that will not start, or whose end is committed. Until then, its outputs may be collected
-   * again. Never rejects.
-   * @returns null if it has none
+   * Ends the loan of an attempt that will not start, or whose end is committed. Before the commit, its outputs may be
+   * collected again. Never rejects.
+   * @returns null if the attempt has no loan
    */
   giveBack(attempt: AttemptKey): Promise<void> | null {
     const { trees, logger } = this.#dependencies;
@@ -119,14 +126,15 @@ export class KeptInputs {
 }
 
 /**
- * The caches and the working directory of a job are created in the upper layer, where they would hide an input instead of
- * failing because of it. A cache must also be there alone.
+ * Whether the inputs leave the paths of the caches and the working directory free. These are created in the upper
+ * layer, where they would hide an input instead of failing because of it. A cache cannot even share its path with a
+ * folder of the inputs.
  */
 function leavesRoomFor({ caches = [], workdir = '' }: JobSpec, inputs: string): boolean {
   return caches.every(({ path }) => findIn(inputs, path) === 'nothing') && findIn(inputs, workdir) !== 'obstacle';
 }
 
-/** `obstacle`: the path leads to or through something other than a folder. */
+/** Returns what is at a path. `obstacle` means that the path leads to or through something other than a folder. */
 function findIn(root: string, path: string): 'nothing' | 'folder' | 'obstacle' {
   let reached = root;
   for (const name of namesOfPath(path)) {

@@ -44,7 +44,10 @@ export interface ClusterImage {
 
 /** An image of another registry that this cluster mirrors. */
 export interface MirroredImage extends MirroredReference {
-  /** As for `ClusterImage`, but the image of a tag has the name that it has without this cluster. */
+  /**
+   * The name under which this machine stores the image. An image with a tag keeps the name that it has without this
+   * cluster.
+   */
   readonly storedAs: string;
 }
 
@@ -52,11 +55,11 @@ interface ReadManifest extends Omit<LayoutImage, 'storedAs' | 'manifest'> {
   readonly manifest: Manifest;
 }
 
-/** As many layers of an image as docker pulls at once. */
+/** The number of layers that are fetched at once, which is what docker uses. */
 const CONCURRENT_FETCHES = 3;
 /** An index may list another one, as archives of `docker save` do. */
 const NESTED_INDEXES_MAX = 4;
-/** A reserved domain, which no registry can have. */
+/** The domain of the names under which images are stored. It is reserved, so no registry can have it. */
 const STORED_UNDER = 'quorate.invalid';
 
 /** The images that this cluster has or fetches for all its members, as jobs use them. */
@@ -68,9 +71,9 @@ export class ClusterImages {
   }
 
   /**
-   * Null: the image is from elsewhere.
-   * @throws Rejection `notFound` if the registry has the repository without this tag: an image of the same name from
-   *   elsewhere must not take its place
+   * Looks up an image in the cluster's registry. Returns null if the image is from elsewhere.
+   * @throws Rejection `notFound` if the registry has the repository without this tag, because an image of the same name
+   * from elsewhere must not take its place
    */
   async find(image: string): Promise<ClusterImage | null> {
     const wanted = clusterImage(image);
@@ -85,14 +88,14 @@ export class ClusterImages {
     throw new Rejection('notFound', `the registry of this cluster has no ${image}`, { field: 'image' });
   }
 
-  /** An image of another registry, if this node mirrors that. */
+  /** Returns an image of another registry, or null if this node does not mirror that registry. */
   async findMirrored(image: string): Promise<MirroredImage | null> {
     const full = fullName(image);
     const { repository, reference } = mirroredImage(full);
     const { registry, path } = repository;
     if (!(await this.#dependencies.mirror.has(registry))) return null;
     const [tag, hash] = reference.split(':', 2);
-    // An engine names images only by tags.
+    // An engine names images only by tags, so a digest becomes a tag.
     const storedAs =
       hash === undefined
         ? `${registry}/${path}:${tag}`
@@ -142,9 +145,9 @@ export class ClusterImages {
       if (depth === NESTED_INDEXES_MAX) {
         throw new Rejection('notSupported', `the image has more than ${NESTED_INDEXES_MAX} indexes within each other`);
       }
-      found = await read(chooseFrom(found.manifest));
+      found = await read(chooseForThisMachine(found.manifest));
     }
-    return { ...found, manifest: runnable(found.manifest) };
+    return { ...found, manifest: expectRunnable(found.manifest) };
   }
 
   async #read(name: BlobName): Promise<ReadManifest> {
@@ -153,7 +156,7 @@ export class ClusterImages {
   }
 }
 
-function chooseFrom(index: ImageIndex): BlobName {
+function chooseForThisMachine(index: ImageIndex): BlobName {
   const architecture = architectureOf(process.arch);
   const chosen = forArchitecture(index, architecture);
   if (chosen !== null) return parseName(chosen.digest);
@@ -162,7 +165,7 @@ function chooseFrom(index: ImageIndex): BlobName {
   throw new Rejection('invalidRequest', `there is no such image for linux/${architecture}${others}`);
 }
 
-function runnable(manifest: ImageManifest): RunnableImage {
+function expectRunnable(manifest: ImageManifest): RunnableImage {
   const { config } = manifest;
   if (config !== null && isRunnableType(config.mediaType)) return { ...manifest, config };
   const what = config === null ? 'no config' : `a config of the type ${config.mediaType}`;

@@ -21,7 +21,10 @@ export class EngineCheck {
   #isStarted = false;
   #isTrying = false;
 
-  /** @param tryEngine as `tryImageEngine` */
+  /**
+   * Creates a check that has not started.
+   * @param tryEngine throws if the engine does not work, as `tryImageEngine` does
+   */
   constructor(tryEngine: () => Promise<void>) {
     this.#tryEngine = tryEngine;
   }
@@ -30,7 +33,7 @@ export class EngineCheck {
     return this.#state;
   }
 
-  /** Called after each trial. */
+  /** Sets the function that is called after each trial. */
   onResult(listener: () => void): void {
     this.#listener = listener;
   }
@@ -47,7 +50,7 @@ export class EngineCheck {
     this.#timer = null;
   }
 
-  /** A job did not get its image, which may be the fault of the engine. */
+  /** Tries a working engine again. Call it when a job did not get its image, which may be the fault of the engine. */
   doubt(): void {
     if (this.#isStarted && this.#state.kind === 'working') void this.#try();
   }

@@ -8,27 +8,33 @@ import { imagesOfAttempts } from './image-eviction.ts';
 import { copyMachinePrograms, HELPER_PATH, WATCHED_PATHS } from './machine-programs.ts';
 
 export interface HelperImageDependencies {
-  /** As `copyMachinePrograms`. */
+  /** Replaces `copyMachinePrograms`. */
   readonly copyPrograms?: (folder: string) => Promise<void>;
-  /** As `machineVersion`. */
+  /** Replaces `machineVersion`. */
   readonly readVersion?: () => Promise<string>;
   readonly removeFolder: (path: string) => Promise<void>;
   readonly logger: Logger;
 }
 
-/** Security updates can replace a library without changing a watched path. */
+/** How long an image is given to new jobs. Security updates can replace a library without changing a watched path. */
 const IMAGE_LIFETIME_MS = 24 * 60 * 60_000;
-/** An attempt names its image only when it starts. Until then it may wait for inputs, or for a device. */
+/**
+ * How long an image is kept after it was last given to a job. An attempt records its image only when it starts, and
+ * until then it may wait for inputs or for a device.
+ */
 const KEPT_AFTER_USE_MS = 24 * 60 * 60_000;
-/** Jobs that install programs on the machine would otherwise fill its disk with images that no attempt names. */
+/**
+ * How many replaced images are kept. Jobs that install programs on the machine would otherwise fill its disk with
+ * images that no attempt names.
+ */
 const EARLIER_IMAGES_MAX = 4;
 /** After a failure, jobs run without their helper for this long. */
 const RETRY_AFTER_MS = 60_000;
 
 interface Built {
-  /** Null if it could not be built. */
+  /** Null if the image could not be built. */
   readonly image: ContainerImage | null;
-  /** As `machineVersion` was before the copy began. */
+  /** The result of `machineVersion` from before the copy began. */
   readonly version: string;
   readonly validUntil: number;
 }
@@ -53,7 +59,10 @@ export class HelperImage {
     this.#attempts = runnerLayout(runnerRoot(dataDir)).attempts;
   }
 
-  /** Never rejects. @returns null if the job has to run without its helper */
+  /**
+   * Returns the current image, which is built if necessary, or null if the job has to run without its helper. Never
+   * rejects.
+   */
   prepare(): Promise<ContainerImage | null> {
     this.#preparing ??= this.#prepare().finally(() => (this.#preparing = null));
     return this.#preparing;
@@ -72,7 +81,10 @@ export class HelperImage {
     return image;
   }
 
-  /** The files are not synced, so an image of an earlier process is never used again. */
+  /**
+   * Builds a new image, or returns null if that fails. The files are not synced, so an image of an earlier process is
+   * never used again.
+   */
   async #build(): Promise<ContainerImage | null> {
     const { copyPrograms = copyMachinePrograms, logger } = this.#dependencies;
     const id = randomUUID();
@@ -101,7 +113,7 @@ export class HelperImage {
   }
 }
 
-/** Changes when a program or a certificate is installed, replaced or removed. */
+/** Returns a text that changes when a program or a certificate is installed, replaced or removed. */
 async function machineVersion(): Promise<string> {
   const changedAt = (path: string): Promise<number | null> =>
     stat(path).then(

@@ -1,10 +1,9 @@
+// This file has what the calls of podman and docker have in common.
 import { mkdtempDisposable, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { runTool, type ToolOptions, type ToolResult } from '../../platform/run-tool.ts';
 import type { InspectedImage } from './inspected-image.ts';
-
-/** What podman and docker have in common. */
 
 const CALL_TIMEOUT_MS = 5 * 60_000;
 /** Pulling a large image over a slow connection takes long; after this time its registry is considered stuck. */
@@ -18,21 +17,22 @@ export interface EngineOptions {
   readonly within?: readonly string[];
   /** The folder for images. */
   readonly folder: string;
-  /** Emptied at each start of the node. */
+  /** A folder for temporary files, which is emptied at each start of the node. */
   readonly temporary: string;
   readonly env: NodeJS.ProcessEnv;
-  /** For calls that set none of their own. */
+  /** The time limit of the calls that set none of their own. */
   readonly timeoutMs?: number;
 }
 
 type CallOptions = Pick<ToolOptions, 'cwd' | 'env' | 'signal' | 'timeoutMs'>;
 
 /**
- * Returns the standard output of a command.
+ * Runs podman or docker with these arguments, and returns its standard output.
  * @throws the reason of the signal; a Rejection if every machine would fail in the same way, otherwise a Fault
  */
 export type Call = (args: readonly string[], options?: CallOptions) => Promise<string>;
 
+/** Returns a function that calls the engine, with the arguments `first` before those of each call. */
 export function bindEngineCall(
   {
     executable,
@@ -66,7 +66,9 @@ const REFUSALS = [
   /\binvalid reference format\b/i,
 ];
 
-/** The last line has the error; podman and docker write what they try before it. */
+/**
+ * Converts a failed call to an error. The last line has the cause, and podman and docker write what they try before it.
+ */
 function classifyFailure({ end, error, stderr }: ToolResult): Rejection | Fault {
   const lastLine = (stderr.trim().split('\n').at(-1) ?? '').replace(/^Error: /, '');
   const message = (lastLine || String(error)).slice(0, MESSAGE_CHARACTERS_MAX).toWellFormed();
@@ -76,7 +78,7 @@ function classifyFailure({ end, error, stderr }: ToolResult): Rejection | Fault 
     : new Fault('blobUnavailable', message);
 }
 
-/** Null: there is no such image on this machine. */
+/** Returns the engine's description of an image, or null if there is no such image on this machine. */
 export async function inspectImage(call: Call, name: string): Promise<InspectedImage | null> {
   try {
     const [found] = JSON.parse(await call(['image', 'inspect', name])) as readonly InspectedImage[];
@@ -104,8 +106,9 @@ export async function withLogin<Result>(
   return await action(folder.path);
 }
 
-/** A text that changes whenever the file is written or replaced; null if it does not exist. */
+/** Returns a text that changes whenever the file is written or replaced, or null if the file does not exist. */
 export async function fileVersion(path: string): Promise<string | null> {
+  // A file that cannot be examined counts as missing.
   const stats = await stat(path).catch(() => null);
   return stats === null ? null : `${stats.ino} ${stats.mtimeMs} ${stats.size}`;
 }

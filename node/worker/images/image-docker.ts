@@ -16,16 +16,19 @@ import {
 import { DEFAULT_REGISTRY, fullName, type ImageEngine, nameInRegistry } from './image-engine.ts';
 import { imageFrom, layersOf } from './inspected-image.ts';
 
-/** The name of Docker Hub in its files. */
+/** The name of Docker Hub in docker's configuration files. */
 const HUB = 'https://index.docker.io/v1/';
 /** The storage driver whose layers need no copy. */
 const MOUNTABLE = 'overlay2';
 
-/** In the folder of each storage driver: the names of the images, and a folder with a file for each image. */
+/**
+ * Two paths in the folder of each storage driver: the file with the images' names, and a folder with a file for each
+ * image.
+ */
 const NAMES = 'repositories.json';
 const IMAGES = 'imagedb/content/sha256';
 
-/** The docker daemon of the machine, whose images are shared with its other users. */
+/** Opens the docker daemon of the machine, whose images are shared with its other users. */
 export async function openDocker(options: EngineOptions): Promise<ImageEngine> {
   const call = bindEngineCall(options, []);
   const about = await call(['info', '--format', '{{.Driver}} {{.DockerRootDir}}']);
@@ -39,7 +42,7 @@ export async function openDocker(options: EngineOptions): Promise<ImageEngine> {
       const found = await inspectImage(call, fullName(name));
       if (found === null) return null;
       const id = found.Id.replace(/^sha256:/, '');
-      await records.find(id);
+      await records.checkLocal(id);
       return imageFrom(found, layersOf(found) ?? [await unpacked.folderOf(id)]);
     },
     async pull(name, { credentials, signal }) {
@@ -73,19 +76,22 @@ export async function openDocker(options: EngineOptions): Promise<ImageEngine> {
   };
 }
 
-/** The files in which a docker daemon of this machine records its images. They show when these have changed. */
+/** The files in which a docker daemon of this machine records its images. They show when the images have changed. */
 class DockerRecords {
   readonly #folder: string;
-  /** Null until an image was found. The daemon may have no such files, as with containerd's storage, or be remote. */
+  /**
+   * Whether the daemon's files are on this machine; null until an image was found. The daemon may be remote, or have no
+   * such files, as with containerd's storage.
+   */
   #isLocal: boolean | null = null;
 
-  /** @param root the folder of the daemon @param driver the name of its storage driver */
+  /** Creates the records of a daemon, from its root folder and the name of its storage driver. */
   constructor({ root, driver }: { readonly root: string; readonly driver: string }) {
     this.#folder = join(root, 'image', driver);
   }
 
-  /** @param id an image of the daemon; its file proves that the folder belongs to this daemon */
-  async find(id: string): Promise<void> {
+  /** Checks once whether the folder belongs to this daemon, which the file of one of its images proves. */
+  async checkLocal(id: string): Promise<void> {
     this.#isLocal ??= (await fileVersion(join(this.#folder, IMAGES, id))) !== null;
   }
 
@@ -113,7 +119,11 @@ export class UnpackedImages {
     this.#temporary = folders.temporary;
   }
 
-  /** The folder with the files of an image, which is complete or does not exist. @throws what failed */
+  /**
+   * Returns the folder with the files of an image, and unpacks it if necessary. The folder is complete or does not
+   * exist.
+   * @throws the error of the step that failed
+   */
   async folderOf(id: string): Promise<string> {
     const path = join(this.#folder, id);
     if (!existsSync(path)) await this.#unpacking.run(id, () => this.#unpack(id, path));
@@ -146,6 +156,7 @@ export class UnpackedImages {
       await readTool(['sync', '-f', folder], { timeoutMs: PULL_TIMEOUT_MS });
       await rename(join(folder, 'files'), path);
     } finally {
+      // A container that cannot be removed must neither fail the image nor hide an earlier error.
       await this.#call(['rm', '--force', container]).catch(() => undefined);
       await rm(folder, { recursive: true, force: true });
     }

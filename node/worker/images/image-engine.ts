@@ -23,20 +23,23 @@ export interface Pull {
  * registry refuses it, and a Fault if this machine or the registry has a problem.
  */
 export interface ImageEngine {
-  /** Its images take space on the disks of these folders. */
+  /** The folders on whose disks the images take space. */
   readonly folders: readonly string[];
-  /** Null: there is no such image on this machine. */
+  /** Returns an image, or null if there is no such image on this machine. */
   inspect(name: string): Promise<StoredImage | null>;
-  /** Leaves nothing if it fails. */
+  /** Pulls an image from its registry. Leaves nothing behind if it fails. */
   pull(name: string, pull: Pull): Promise<void>;
   /**
    * Adds the image of a folder in the layout of `writeImageLayout` under a name. Leaves nothing if it fails.
    * @param name with its registry and a tag
    */
   load(name: string, folder: string, signal: AbortSignal): Promise<void>;
-  /** @param names the names in its record; the image may remain under other names */
+  /**
+   * Removes an image.
+   * @param names the names in its record; the image may remain under other names
+   */
   remove(id: string, names: readonly string[]): Promise<void>;
-  /** Changes whenever the stored images may have changed; null where this is unknown. */
+  /** Returns a text that changes whenever the stored images may have changed, or null if the engine cannot tell. */
   version(): Promise<string | null>;
 }
 
@@ -55,18 +58,21 @@ export function fullName(name: string): string {
   return `${DEFAULT_REGISTRY}/${rest.length > 0 ? '' : 'library/'}${name}`;
 }
 
-/** The full name of an image that can be pulled. @throws Rejection `notFound` */
+/**
+ * Returns the full name of an image that can be pulled.
+ * @throws Rejection `notFound` for an image that was built locally
+ */
 export function nameInRegistry(name: string): string {
   if (name.startsWith(LOCAL)) throw new Rejection('notFound', `there is no image ${name} on this machine`);
   return fullName(name);
 }
 
-/** The folder for images and what belongs to them, which no other process uses. */
+/** Returns the folder for images and what belongs to them, which no other process uses. */
 export function imagesFolder(dataDir: string): string {
   return join(dataDir, 'images');
 }
 
-/** Emptied at each start of the node. @param images the folder for images */
+/** Returns the temporary folder within the folder for images. It is emptied at each start of the node. */
 export function temporaryImages(images: string): string {
   return join(images, 'tmp');
 }

@@ -13,9 +13,9 @@ export const IMAGES_MIN_FREE: DiskShare = { part: 0.1, bytes: 4096 * MIB };
 
 export interface ImageEvictionDependencies {
   readonly records: ImageRecords;
-  /** The images of jobs that have not started yet. */
+  /** Returns the ids of the images of jobs that have not started yet. */
   readonly reserved: () => Iterable<string>;
-  /** The space on each disk with images. */
+  /** Returns the space on each disk with images. */
   readonly rooms: () => readonly Room[];
   readonly logger: Logger;
 }
@@ -35,7 +35,10 @@ export class ImageEviction {
     return this.#dependencies.rooms().some((room) => isFreeBelow(room, IMAGES_MIN_FREE));
   }
 
-  /** @param goal `enough`: as few as necessary. @returns how many were removed */
+  /**
+   * Removes unused images, and returns how many.
+   * @param goal `enough` to remove as few as necessary
+   */
   async free(engine: Pick<ImageEngine, 'remove'>, goal: 'enough' | 'all'): Promise<number> {
     const { records, reserved, logger } = this.#dependencies;
     let removed = 0;
@@ -49,7 +52,7 @@ export class ImageEviction {
         logger.info({ image: id }, 'removed an image that no job uses, because disk space is low');
         removed += 1;
       } catch (err) {
-        // Another program has removed it or uses it.
+        // Another program has removed the image or uses it.
         logger.info({ err, image: id }, 'an image could not be removed');
       }
       await records.remove(id);
@@ -59,14 +62,16 @@ export class ImageEviction {
 }
 
 /**
- * The ids of the images of running jobs, which may have been started by an earlier process of this node.
+ * Returns the ids of the images of running jobs, which may have been started by an earlier process of this node.
  * @param attempts the parent of the attempts' folders
  */
 export async function imagesOfAttempts(attempts: string): Promise<ReadonlySet<string>> {
+  // The folder does not exist before a runner process has started.
   const names = await readdir(attempts).catch(() => []);
   const lists = names.map(async (name) => {
     const key = parseAttemptName(name);
     if (key === null) return [];
+    // An attempt without a container has no such file.
     const text = await readFile(join(attemptLayout(attempts, key).container, 'images'), 'utf8').catch(() => '');
     return text.split('\n');
   });

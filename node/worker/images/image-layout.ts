@@ -50,7 +50,10 @@ export async function writeImageLayout(
 }
 
 const OCI = 'application/vnd.oci.image';
-/** What podman finds in a layout has the types of OCI. Docker pushes its own, for the same contents. */
+/**
+ * The OCI media type for each of Docker's. Podman expects those of OCI in a layout, while Docker pushes its own for the
+ * same contents.
+ */
 const OCI_TYPES: Readonly<Record<string, string>> = {
   'application/vnd.docker.distribution.manifest.v2+json': `${OCI}.manifest.v1+json`,
   'application/vnd.docker.container.image.v1+json': `${OCI}.config.v1+json`,
@@ -60,8 +63,9 @@ const OCI_TYPES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Podman names images by the SHA-256 of their config, and refuses a config that its manifest names in another way. Such
- * manifests, and those with the types of Docker, are replaced.
+ * Returns the image with a manifest that podman accepts. Podman names images by the SHA-256 of their config, and
+ * refuses a config that its manifest names in another way. Such manifests, and those with the types of Docker, are
+ * replaced.
  */
 async function withOciManifest(blobs: LayoutBlobs, image: LayoutImage): Promise<LayoutImage> {
   const { config, layers } = image.manifest;
@@ -89,7 +93,10 @@ function withOciType<Part extends Descriptor>(part: Part): Part {
   return { ...part, mediaType: OCI_TYPES[part.mediaType ?? ''] ?? part.mediaType };
 }
 
-/** Registries need not store foreign layers, which have URLs. */
+/**
+ * Returns the layers without the foreign ones that the cluster lacks. Registries need not store foreign layers, which
+ * have URLs.
+ */
 async function storedLayers(blobs: LayoutBlobs, { layers }: ImageManifest): Promise<readonly Descriptor[]> {
   const optional = layers.filter(isForeign);
   if (optional.length === 0) return layers;
@@ -97,7 +104,7 @@ async function storedLayers(blobs: LayoutBlobs, { layers }: ImageManifest): Prom
   return layers.filter(({ digest }) => !missing.includes(digest));
 }
 
-/** A folder for each hash function, as a tree, whose files all have names by the same function. */
+/** Stores a tree for each hash function, whose files are the blobs of that function, and returns the trees. */
 async function treesOf(blobs: LayoutBlobs, digests: readonly Digest[]): Promise<readonly TreePart[]> {
   const byFunction = Map.groupBy(digests, (digest) => digest.function);
   return await Promise.all(

@@ -15,14 +15,17 @@ import { fullName, type ImageEngine, nameInRegistry } from './image-engine.ts';
 import { imageFrom, layersOf } from './inspected-image.ts';
 import { LeftoverLayers, LOADING } from './leftover-layers.ts';
 
-/** In the folder for images. */
+/** The names of podman's storage and run root within the folder for images. */
 const STORAGE = 'storage';
 const RUN_ROOT = 'run';
-/** Looking for it opens the storage. */
+/** An image that does not exist. Looking for it makes podman open the storage. */
 const ABSENT_IMAGE = 'localhost/quorate-absent';
 
 const number = z.number().nullish();
-/** Podman reports only the first, and only if the image has Docker's format, which those of the cluster never have. */
+/**
+ * The fields of a config that podman's `inspect` omits. It reports only the health check, and only if the image has
+ * Docker's format, which those of the cluster never have.
+ */
 const unreported = z.object({
   config: z.object({
     Healthcheck: z
@@ -37,8 +40,9 @@ const unreported = z.object({
 });
 
 /**
- * Podman with a storage of its own, so that nothing else removes what jobs use, and nothing is removed that others use.
- * Images in the default storage of the machine, such as those built there, can be used but are never changed.
+ * Opens podman with a storage of its own, so that nothing else removes what jobs use, and nothing is removed that
+ * others use. Images in the default storage of the machine, such as those built there, can be used but are never
+ * changed.
  */
 export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
   const { folder, temporary } = options;
@@ -79,6 +83,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       await leftoverLayers.after(async () => {
         const id = (await call(['pull', '--quiet', `oci:${LOADING}:${name}`], limits)).trim();
         await call(['tag', id, name]);
+        // From version 5 on, the image does not have this name.
         await call(['untag', id, `localhost/${LOADING}`]).catch(() => undefined);
       });
     },
@@ -88,10 +93,10 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
 }
 
 /**
- * Returns calls with the storage of this node, once one of them has worked.
+ * Returns a function that calls podman with the storage of this node, once one such call has worked.
  *
- * Podman 4 refuses a run root of more than 50 characters, so it gets a relative path then. It records the path in the
- * storage as it was given and refuses any other, also after an upgrade: the absolute one must stay where it works.
+ * Podman 4 refuses a run root of more than 50 characters, and then gets a relative path. It records the path in the
+ * storage as it was given and refuses any other, also after an upgrade. So the absolute path must stay where it works.
  * @throws as `Call`
  */
 export async function openStorage(options: EngineOptions): Promise<Call> {
@@ -106,7 +111,7 @@ export async function openStorage(options: EngineOptions): Promise<Call> {
   }
   const relative = storageCalls(options, RUN_ROOT);
   const call: Call = async (args, { cwd, ...more } = {}) => {
-    // Other working directories are temporary ones.
+    // Any other working directory is a temporary folder, in which a link makes the relative path valid.
     if (cwd !== undefined) await symlink(runRoot, join(cwd, RUN_ROOT)).catch(ignoreExisting);
     return await relative(args, { ...more, cwd: cwd ?? folder });
   };
@@ -116,7 +121,7 @@ export async function openStorage(options: EngineOptions): Promise<Call> {
 
 function storageCalls(options: EngineOptions, runRoot: string): Call {
   const storage = ['--root', join(options.folder, STORAGE), '--runroot', runRoot, '--storage-driver', 'overlay'];
-  // Otherwise it leaves a mount that keeps the folder from being removed.
+  // Without this option, podman leaves a mount that keeps the folder from being removed.
   return podmanCalls(options, [...storage, '--storage-opt', 'overlay.skip_mount_home=true']);
 }
 
@@ -128,11 +133,11 @@ function ignoreExisting(error: unknown): void {
   if (errorCode(error) !== 'EEXIST') throw error;
 }
 
-/** Null if its images cannot be shared. */
+/** Returns the root of the machine's default storage, or null if its images cannot be shared. */
 async function defaultStorage(options: EngineOptions): Promise<string | null> {
   const format = '{{.Store.GraphDriverName}}:{{.Store.GraphRoot}}';
   const found = (await podmanCalls(options, [])(['info', '--format', format])).trim();
-  // A comma separates options.
+  // A path with a comma cannot be passed, because a comma separates options.
   if (!found.startsWith('overlay:') || found.includes(',')) return null;
   const root = found.slice('overlay:'.length);
   // Layers for a mount program such as fuse-overlayfs mark removed files differently than the kernel does.
@@ -140,7 +145,10 @@ async function defaultStorage(options: EngineOptions): Promise<string | null> {
   return hasProgram.trim() === 'true' ? null : root;
 }
 
-/** From the config as the storage keeps it. They are only named to the user, so a storage of another layout has none. */
+/**
+ * Reads the fields that podman does not report from the config in its storage. They are only named to the user, so it
+ * does no harm that a storage of another layout yields none.
+ */
 async function unreportedFields(roots: readonly string[], id: string): Promise<object> {
   for (const root of roots) {
     try {
@@ -153,7 +161,9 @@ async function unreportedFields(roots: readonly string[], id: string): Promise<o
   return {};
 }
 
-/** Podman replaces this file whenever it adds, renames or removes an image. */
+/**
+ * Returns the version of each storage's list of images, which podman replaces whenever it adds, renames or removes one.
+ */
 async function versionOf(roots: readonly string[]): Promise<string> {
   const versions = roots.map((root) => fileVersion(join(root, 'overlay-images/images.json')));
   return (await Promise.all(versions)).join('\n');

@@ -5,7 +5,10 @@ import { jsonWithChecksum, parseWithChecksum } from '../../platform/fs/json-chec
 
 /** What is known of an image that was pulled for jobs. */
 export interface ImageRecord {
-  /** `credentials`: its registry may refuse it to others, so each job must prove that it has access. */
+  /**
+   * Who may use the image. With `credentials`, its registry may refuse it to others, so each job must prove that it has
+   * access.
+   */
   readonly access: 'everyone' | 'credentials';
   /** The names under which it was pulled for jobs. Empty if this is a copy of an image that others have stored. */
   readonly names: readonly string[];
@@ -39,7 +42,7 @@ export class ImageRecords {
     await writeFile(join(this.#folder, id), jsonWithChecksum({ access, names: [...all] } satisfies ImageRecord));
   }
 
-  /** @returns false if it has no record */
+  /** Records a use of an image. Returns false if the image has no record. */
   async used(id: string): Promise<boolean> {
     const now = new Date();
     try {
@@ -55,8 +58,9 @@ export class ImageRecords {
     await rm(join(this.#folder, id), { force: true });
   }
 
-  /** The ids of all images, the least recently used first. */
+  /** Returns the ids of all images, the least recently used first. */
   async leastUsed(): Promise<readonly string[]> {
+    // The folder does not exist before the first record is added.
     const ids = await readdir(this.#folder).catch(() => []);
     const times = ids.map(async (id) => ({ id, at: (await stat(join(this.#folder, id))).mtimeMs }));
     return (await Promise.all(times)).toSorted((a, b) => a.at - b.at).map(({ id }) => id);

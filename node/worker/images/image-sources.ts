@@ -9,14 +9,17 @@ export interface WantedImage {
 
 /** Where an image comes from. */
 export interface ImageSource {
-  /** Its name on this machine, which for other registries is mostly the one that the job uses. */
+  /** The image's name on this machine, which for other registries is mostly the one that the job uses. */
   readonly storedAs: string;
   readonly credentials: string | null;
-  /** Null: the engine pulls it from another registry. */
+  /** The image as the cluster provides it, or null if the engine pulls it from another registry. */
   readonly cluster: ClusterImage | MirroredImage | null;
 }
 
-/** Returns the sources in order of preference. @throws as `ClusterImages.find` */
+/**
+ * Returns the sources of an image in order of preference.
+ * @throws as `ClusterImages.find`
+ */
 export async function sourcesOf(
   { name, credentials }: WantedImage,
   registry: Pick<ClusterImages, 'find' | 'findMirrored'>,
@@ -30,7 +33,7 @@ export async function sourcesOf(
   return [{ storedAs: mirrored.storedAs, credentials, cluster: mirrored }, direct];
 }
 
-/** The images of the job and of its services, with the names of the secrets for their registries. */
+/** Returns the images of the job and of its services, with the names of the secrets for their registries. */
 export function wantedBy({ image, services = [] }: JobSpec): { name: string; credentials: string | undefined }[] {
   const own = typeof image === 'string' ? { name: image } : image;
   const all = [

@@ -27,7 +27,7 @@ export interface JobImagesDependencies {
   readonly registry: Pick<ClusterImages, 'find' | 'findMirrored' | 'withLayout'>;
   readonly secret: Secrets['reveal'];
   readonly waits: Pick<InputWaits, 'set' | 'clear'>;
-  /** The space on the disk of a folder. */
+  /** Returns the space on the disk of a folder. */
   readonly room: (folder: string) => Room;
   readonly logger: Logger;
 }
@@ -48,8 +48,8 @@ export class JobImages {
   readonly #reserved = new Map<string, readonly string[]>();
   readonly #pulls = new SharedTasks();
   readonly #eviction: ImageEviction;
-  /** By image id, the credentials that the registry has accepted since this node started. */
-  readonly #entitled = new Map<string, Set<string | null>>();
+  /** The credentials that a registry has accepted since this node started, by image id. */
+  readonly #acceptedCredentials = new Map<string, Set<string | null>>();
   #engine: Promise<ImageEngine> | null = null;
   /** The known folders on whose disks the images are stored. */
   #folders: readonly string[];
@@ -74,7 +74,7 @@ export class JobImages {
     );
   }
 
-  /** Never rejects. */
+  /** Finds or pulls the images of a job and its services, and reserves them for the attempt. Never rejects. */
   async prepare(job: LiveJob): Promise<PreparedImages> {
     const key = attemptOf(job);
     const stopped = new AbortController();
@@ -92,7 +92,7 @@ export class JobImages {
       this.ended(key);
       if (signal.aborted) return { kind: 'stopped' };
       stopped.abort();
-      return { kind: 'failed', end: this.#endWithout(error) };
+      return { kind: 'failed', end: this.#endWithoutImage(error) };
     } finally {
       this.#preparing.delete(attemptName(key));
       this.#dependencies.waits.clear(key);
@@ -104,12 +104,12 @@ export class JobImages {
     this.#preparing.get(attemptName(attempt))?.abort();
   }
 
-  /** The attempt no longer needs its images. */
+  /** Releases the images of an attempt that no longer needs them. */
   ended(attempt: AttemptKey): void {
     this.#reserved.delete(attemptName(attempt));
   }
 
-  /** Called every few seconds. Removes images while disk space is low. Never rejects. */
+  /** Removes images while disk space is low. It is called every few seconds, and never rejects. */
   async evictIfNeeded(): Promise<void> {
     if (this.#isFreeing || !this.#eviction.isNeeded) return;
     this.#isFreeing = true;
@@ -166,7 +166,10 @@ export class JobImages {
     return null;
   }
 
-  /** A registry may give an image to this machine that the cluster cannot fetch, for example after `podman login`. */
+  /**
+   * Pulls the image from the first source that works. A registry may give an image to this machine that the cluster
+   * cannot fetch, for example after `podman login`.
+   */
   async #pullFromFirst(
     engine: ImageEngine,
     [source, ...others]: readonly ImageSource[],
@@ -196,7 +199,7 @@ export class JobImages {
       this.#folders = engine.folders;
       return engine;
     } catch (error) {
-      // The next job tries it again.
+      // The next job tries to open the engine again.
       this.#engine = null;
       throw error;
     }
@@ -219,8 +222,8 @@ export class JobImages {
     if (image !== null && image.id !== before) await this.#records.add(image.id, { access, names: [name] });
     await this.#pending.remove(pending);
     if (image === null) return;
-    const entitled = this.#entitled.get(image.id) ?? new Set();
-    this.#entitled.set(image.id, entitled.add(credentials));
+    const entitled = this.#acceptedCredentials.get(image.id) ?? new Set();
+    this.#acceptedCredentials.set(image.id, entitled.add(credentials));
   }
 
   async #pullWithRoom(engine: ImageEngine, source: ImageSource, signal: AbortSignal): Promise<void> {
@@ -258,10 +261,13 @@ export class JobImages {
       await this.#pending.complete((name) => this.#find(engine, name));
       record = await this.#records.get(id);
     }
-    return record?.access !== 'credentials' || this.#entitled.get(id)?.has(credentials) === true;
+    return record?.access !== 'credentials' || this.#acceptedCredentials.get(id)?.has(credentials) === true;
   }
 
-  /** Asks the engine only if its images may have changed, because that takes longer than starting a container. */
+  /**
+   * Looks up a stored image. The engine is asked only if its images may have changed, because that takes longer than
+   * starting a container.
+   */
   async #find(engine: ImageEngine, name: string): Promise<StoredImage | null> {
     const version = await engine.version();
     if (version === null) return await engine.inspect(name);
@@ -274,8 +280,11 @@ export class JobImages {
     return found;
   }
 
-  /** The job fails if its image is at fault. Otherwise it is retried, on any machine. */
-  #endWithout(error: unknown): AttemptEnd {
+  /**
+   * Returns the end of an attempt that did not get its image. The job fails if the image is at fault, and is otherwise
+   * retried on any machine.
+   */
+  #endWithoutImage(error: unknown): AttemptEnd {
     const reason = `its image: ${errorMessage(error)}`;
     this.#dependencies.logger.info({ reason }, 'the image of a job could not be prepared');
     if (isDiskFull(error)) return machineUnable(reason);

@@ -7,7 +7,7 @@ export interface InspectedImage {
   readonly Architecture?: string;
   readonly Variant?: string;
   readonly Config: ImageConfig | null;
-  /** Only podman has it here. */
+  /** Podman reports the health check here, and docker in `Config`. */
   readonly Healthcheck?: Healthcheck | null;
   readonly GraphDriver?: { readonly Data?: { readonly UpperDir?: string; readonly LowerDir?: string } | null };
 }
@@ -31,8 +31,8 @@ interface ImageConfig {
 }
 
 /**
- * These describe an image, the container from which it was made, or how to build on it, or concern only Windows. No
- * engine applies them to a container.
+ * The fields of a config that no engine applies to a container. They describe an image, the container from which it was
+ * made, or how to build on it, or concern only Windows.
  */
 const DESCRIPTIVE =
   /^(?:Labels|OnBuild|Shell|Image|ArgsEscaped|Hostname|Domainname|Tty|OpenStdin|StdinOnce|AttachStd\w+)$/;
@@ -59,13 +59,13 @@ export function imageFrom(inspected: InspectedImage, layers: readonly string[]):
   };
 }
 
-/** The first port of `80`, `80/tcp` or `8000-8010/tcp`; none for other protocols. */
+/** Returns the first port of `80`, `80/tcp` or `8000-8010/tcp`, and none for other protocols. */
 function tcpPortOf(exposed: string): readonly number[] {
   const [, port] = /^(\d+)(?:-\d+)?(?:\/tcp)?$/i.exec(exposed) ?? [];
   return port === undefined ? [] : [Number(port)];
 }
 
-/** The folders of the layers, the topmost first; null if the storage keeps none that could be mounted. */
+/** Returns the folders of the layers, the topmost first, or null if the storage keeps none that could be mounted. */
 export function layersOf({ GraphDriver }: InspectedImage): readonly string[] | null {
   const { UpperDir, LowerDir = '' } = GraphDriver?.Data ?? {};
   return UpperDir === undefined ? null : [UpperDir, ...LowerDir.split(':')].filter((path) => path !== '');

@@ -41,7 +41,10 @@ export class LeftoverLayers {
     this.#temporary = folders.temporary;
   }
 
-  /** Runs a pull, and removes what it leaves if it fails. Others that run meanwhile may use the same layers. */
+  /**
+   * Runs a pull, and removes what it leaves if it fails. The removal waits for concurrent pulls, which may use the same
+   * layers.
+   */
   async after<Result>(pull: () => Promise<Result>): Promise<Result> {
     await this.#removing;
     this.#pulling += 1;
@@ -56,7 +59,7 @@ export class LeftoverLayers {
     }
   }
 
-  /** Never rejects: the next call tries it again. */
+  /** Removes all leftovers. Never rejects, because the removal is repeated after the next pull. */
   async remove(): Promise<void> {
     this.#removing = this.#remove().then(
       () => void (this.#mayBeLeft = false),

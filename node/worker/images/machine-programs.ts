@@ -6,22 +6,25 @@ import { OPEN_FOLDER_MODE } from '../../platform/attempts/attempt-layout.ts';
 import { readTool, runTool } from '../../platform/run-tool.ts';
 import { findCommand } from '../../runner/index.ts';
 
-/** The packaged programs come first: those in /usr/local are often wrappers that need more than can be copied. */
+/**
+ * The PATH of a helper. The packaged programs come first, because those in /usr/local are often wrappers that need more
+ * than can be copied.
+ */
 export const HELPER_PATH = '/usr/bin:/bin:/usr/local/bin';
 
 const words = (text: string): readonly string[] => text.split(/\s+/);
 
-/** A helper can rely on these. */
+/** The programs that a helper can rely on. */
 const REQUIRED_PROGRAMS = words('sh cat chmod cp date find ln mkdir mv readlink rm rmdir sort stat touch');
 /** Git and what it runs, and the usual commands of hooks that configure it. */
 const OPTIONAL_PROGRAMS = words(`awk base64 basename bash curl cut dirname echo env expr false git git-lfs grep head id
   ls mktemp printf sed sleep ssh ssh-add ssh-agent ssh-keygen ssh-keyscan tail tee test tr true uname wc xargs`);
-/** The runner process passes on the variables of a helper with these. */
+/** The programs with which the runner process passes on the variables of a helper. */
 const PROGRAMS_OF_RUNNER = words('awk od');
-/** In the folder of `git --exec-path`. The other commands that a fetch needs are built into git. */
+/** The commands to copy from the folder of `git --exec-path`. The others that a fetch needs are built into git. */
 const GIT_COMMANDS = words(`git git-credential-store git-remote-http git-remote-https git-sh-i18n git-sh-i18n--envsubst
   git-sh-setup git-submodule`);
-/** Before version 2.34, glibc loads these from its own folder to look up names. */
+/** The libraries that glibc before version 2.34 loads from its own folder to look up names. */
 const NAME_LIBRARIES = words('libnss_dns.so.2 libnss_files.so.2 libresolv.so.2');
 
 /** The certificate authorities and the settings of TLS, where the distributions have them. */
@@ -30,13 +33,13 @@ const TLS_SETTINGS =
   /etc/pki/tls/cert.pem /etc/pki/tls/certs/ca-bundle.crt /etc/pki/tls/openssl.cnf /etc/crypto-policies/back-ends`);
 const LIBRARY_INDEX = '/etc/ld.so.cache';
 
-/** Package managers change one of these when they install a program, a library or a certificate. */
+/** The paths of which package managers change at least one when they install a program, a library or a certificate. */
 export const WATCHED_PATHS = [...HELPER_PATH.split(':'), ...TLS_SETTINGS, LIBRARY_INDEX];
 
 const TOOL_TIMEOUT_MS = 30_000;
-/** As many as Linux follows in one path. */
+/** The number of symbolic links that Linux follows in one path. */
 const LINKS_MAX = 40;
-/** Linux reads no more of the line that names an interpreter. */
+/** The number of bytes that Linux reads of the line that names an interpreter. */
 const FIRST_LINE_BYTES = 256;
 
 /**
@@ -77,7 +80,10 @@ async function findGitFiles(): Promise<{ readonly programs: readonly string[]; r
   };
 }
 
-/** Some distributions have scripts for the basic commands, which name one program as their interpreter. */
+/**
+ * Adds the interpreters of scripts to a list of programs. Some distributions have scripts for the basic commands, which
+ * name one program as their interpreter.
+ */
 async function withInterpreters(programs: readonly string[]): Promise<readonly string[]> {
   const all = new Set(programs);
   for (const program of programs) {
@@ -89,7 +95,10 @@ async function withInterpreters(programs: readonly string[]): Promise<readonly s
   return [...all];
 }
 
-/** @throws the error of `ldd` if it cannot be run */
+/**
+ * Returns the shared libraries that the programs need.
+ * @throws the error of `ldd` if it cannot be run
+ */
 async function findLibraries(programs: readonly string[]): Promise<readonly string[]> {
   const libraries = new Set<string>();
   // The ldd of musl takes only one program.
@@ -131,7 +140,10 @@ class PublicFiles {
     for (const name of await readdir(found)) await this.#follow(join(found, name));
   }
 
-  /** @returns the path without symbolic links; null if it leads to nothing public */
+  /**
+   * Copies each entry along a path, following symbolic links.
+   * @returns the path without symbolic links, or null if it leads to nothing public
+   */
   async #follow(path: string): Promise<string | null> {
     const names = path.split('/');
     let reached = '/';
@@ -141,7 +153,8 @@ class PublicFiles {
       const stats = next === '/' ? undefined : await this.#copyOnce(next);
       if (stats === null) return null;
       if (stats?.isSymbolicLink()) {
-        if ((links += 1) > LINKS_MAX) return null;
+        links += 1;
+        if (links > LINKS_MAX) return null;
         const target = await readlink(next);
         names.unshift(...target.split('/'));
         if (target.startsWith('/')) reached = '/';
@@ -179,7 +192,7 @@ async function lstatIfPublic(path: string): Promise<Stats | null> {
   return isUsual && (stats.mode & needed) === needed ? stats : null;
 }
 
-/** The mode does not depend on the umask of the node. */
+/** Creates a folder that everyone can read, whatever the umask of the node. */
 async function makeOpenFolder(path: string): Promise<void> {
   await mkdir(path);
   await chmod(path, OPEN_FOLDER_MODE);

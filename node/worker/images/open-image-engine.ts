@@ -6,12 +6,12 @@ import { type ImageEngine, temporaryImages } from './image-engine.ts';
 import { openPodman, openStorage } from './image-podman.ts';
 import { asContainerRoot } from './own-user-namespace.ts';
 
-/** Long enough for a slow machine that is starting. */
+/** The time limit of a call during a trial, which is long enough for a slow machine that is starting. */
 const TRIAL_MS = 60_000;
 
 /**
- * With these, podman uses the user namespace in which it runs, as if it had made it. Otherwise it would leave a process
- * behind that keeps its own namespace open.
+ * The variables that make podman use the user namespace in which it runs, as if it had made it. Otherwise it would
+ * leave a process behind that keeps its own namespace open.
  */
 const ROOTLESS = {
   _CONTAINERS_USERNS_CONFIGURED: 'done',
@@ -20,14 +20,16 @@ const ROOTLESS = {
 };
 
 /**
- * Removes what an earlier process of this node has left, such as credentials for a registry. Call it before all others.
- * @param folder that of `openImageEngine`
+ * Removes what an earlier process of this node has left, such as credentials for a registry. Call it before any other
+ * function of this file.
+ * @param folder the folder for images, as passed to `openImageEngine`
  */
 export async function removeTemporaryImages(folder: string): Promise<void> {
   await rm(temporaryImages(folder), { recursive: true, force: true });
 }
 
 /**
+ * Opens podman or docker for the images of jobs.
  * @param folder for images and temporary files, which no other process uses
  * @throws an error if this machine has neither podman nor docker
  */

@@ -18,13 +18,13 @@ const hold: Hold = async ([program = '', ...args]) => {
   return { pid, end: () => child.stdin.end() };
 };
 
-/** This process keeps its user namespace open, so it needs only one. */
+/** The prefix that enters the user namespace. This process keeps the namespace open, so it needs only one. */
 let opened: Promise<readonly string[]> | null = null;
 
 /**
- * A command prefix that runs a program as the root user of containers, who can mount file systems and has access to all
- * files of images. Empty for root.
- * @throws Error with what is missing. A later call tries it again
+ * Returns a command prefix that runs a program as the root user of containers, who can mount file systems and has
+ * access to all files of images. The prefix is empty for root.
+ * @throws Error with what is missing; a later call tries again
  */
 export async function asContainerRoot(): Promise<readonly string[]> {
   if (process.getuid?.() === 0) return [];
@@ -59,10 +59,11 @@ export async function removeFolder(folder: string): Promise<void> {
 async function removeForbidden(folder: string): Promise<void> {
   try {
     removeReadOnly(folder);
-    // The failed removal may still be deleting files, and `force` takes a file that has just gone for the end.
+    // The failed removal may still be deleting files. With `force`, a removal then stops without an error at a file
+    // that has just vanished, so its result is checked.
     if (!existsSync(folder)) return;
   } catch {
-    // The rest belongs to other ids.
+    // The remaining files belong to other ids, and are removed below.
   }
   await readTool([...(await asContainerRoot()), 'rm', '-rf', '--', folder]);
 }

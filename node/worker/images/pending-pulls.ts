@@ -28,7 +28,7 @@ export class PendingPulls {
     this.#folder = folder;
   }
 
-  /** @returns the id of the pull, once its file is durable */
+  /** Records a pull before it begins, and returns its id once the file is durable. */
   async add(pull: PendingPull): Promise<string> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
     const id = randomUUID();
@@ -36,7 +36,7 @@ export class PendingPulls {
     return id;
   }
 
-  /** To be called once the pull can no longer store an image without a record. */
+  /** Forgets a pull. Call it once the pull can no longer store an image without a record. */
   async remove(id: string): Promise<void> {
     await rm(join(this.#folder, id), { force: true });
   }
@@ -45,10 +45,10 @@ export class PendingPulls {
     return (await this.#ids()).length === 0;
   }
 
-  /** Adds the records that are missing. */
+  /** Adds the missing records of the images that pending pulls have stored. */
   async complete(find: (name: string) => Promise<StoredImage | null>): Promise<void> {
     const pulls = await Promise.all((await this.#ids()).map((id) => this.#read(id)));
-    // Of two pulls with the same name, it is unknown which one succeeded.
+    // If two pulls have the same name, it is unknown which one succeeded, so the stricter access is recorded.
     const strictFirst = pulls.flatMap((pull) => pull ?? []).toSorted((a, b) => a.access.localeCompare(b.access));
     for (const { id, at, name, access, before } of strictFirst) {
       const image = await find(name);
@@ -60,11 +60,12 @@ export class PendingPulls {
   }
 
   async #ids(): Promise<readonly string[]> {
+    // The folder does not exist before the first pull.
     const names = await readdir(this.#folder).catch(() => []);
     return names.filter((name) => !name.includes('.'));
   }
 
-  /** Null: it was removed meanwhile. */
+  /** Reads a pull, or returns null if it was removed meanwhile. */
   async #read(id: string): Promise<(PendingPull & { readonly id: string; readonly at: number }) | null> {
     const path = join(this.#folder, id);
     try {

@@ -20,7 +20,7 @@ import { isInSilentList, type LogOffsets, type LogPiece, type LogQuery, type Log
 const CHUNK_BYTES = 64 * 1024;
 /** Poll interval on systems that do not report file changes. */
 const POLL_MS = 50;
-/** Poll interval on systems that do, in case a change is missed. */
+/** The poll interval on systems that report file changes, in case a change is missed. */
 const WATCHED_POLL_MS = 1_000;
 
 export interface LogReaderOptions {
@@ -77,7 +77,10 @@ interface ReadOptions {
   readonly logBytes: number;
 }
 
-/** With both streams, `tail` counts lines of each stream, because their order is known only approximately. */
+/**
+ * Yields the output of an attempt. With both streams, `tail` counts the lines of each stream, because their order is
+ * known only approximately.
+ */
 async function* readLog(layout: AttemptLayout, query: LogQuery, options: ReadOptions): AsyncGenerator<LogPiece, void> {
   const { signal, logBytes: limit } = options;
   const { tail, from = BEGINNING } = query;
@@ -88,7 +91,7 @@ async function* readLog(layout: AttemptLayout, query: LogQuery, options: ReadOpt
   const changes = query.follow ? new Changes(layout.root, signal) : null;
   try {
     if (tail !== null && query.from === undefined) for (const file of files.values()) await file.seek(tail);
-    // Only for output that was written before now: new output is read as it arrives.
+    // The marks order only the output that was written before now. New output is read as it arrives.
     const offsetOf = (stream: OutputStream): number => files.get(stream)?.offset ?? Infinity;
     const begin = { stdout: offsetOf('stdout'), stderr: offsetOf('stderr') };
     for (let marks = await readMarks(layout.times, begin); ; marks = []) {
@@ -128,7 +131,7 @@ class OutputFile {
     return this.#offset;
   }
 
-  /** Moves the offset to the start of the last lines. @returns the new offset */
+  /** Moves the offset to the start of the last lines, and returns the new offset. */
   async seek(lines: number): Promise<number> {
     const { size } = await this.unread();
     const handle = this.#handle;
@@ -168,7 +171,7 @@ class OutputFile {
     return !existsSync(this.#path) && (await this.#handle?.stat())?.nlink !== 0;
   }
 
-  /** A job that never started has no file. */
+  /** Returns the size and the time of the last write. Both are 0 for a job that never started, which has no file. */
   async #stat(): Promise<{ readonly size: number; readonly writtenAt: Timestamp }> {
     try {
       this.#handle ??= await open(this.#path, 'r');
@@ -227,6 +230,7 @@ class Changes {
       watcher.on('error', () => watcher.close());
       return watcher;
     } catch {
+      // Without a watcher, `next` polls at the shorter interval.
       return null;
     }
   }

@@ -23,26 +23,26 @@ export interface LogSenderDependencies {
 }
 
 /** What the member of the current connection has of a log. */
-interface Progress {
+interface LogProgress {
   sizes: LogOffsets;
-  /** Outputs of which no more is sent. */
+  /** The streams of which nothing more is sent. */
   full: readonly OutputStream[];
   /** The sizes when this member was first sent something. Earlier members have no more than that. */
   readonly readableAt: LogOffsets;
-  /** `unconfirmed`: the last call has failed, or none was made. */
+  /** The result of the last call. `unconfirmed` means that it has failed or that none was made. */
   state: 'unconfirmed' | 'confirmed' | 'stale';
 }
 
 /** What still fits into a call. */
-interface Room {
+interface CallCapacity {
   bytes: number;
   pieces: number;
 }
 
-interface Due {
+interface DueLog {
   readonly key: AttemptKey;
   readonly sizes: LogOffsets;
-  readonly progress: Progress;
+  readonly progress: LogProgress;
 }
 
 /**
@@ -55,11 +55,11 @@ export class LogSender {
   readonly #everyMs: number;
   readonly #stopped = new AbortController();
   /** Ended attempts whose logs are not delivered yet. */
-  readonly #ending = new Map<string, { readonly key: AttemptKey; readonly done: PromiseWithResolvers<Progress> }>();
+  readonly #ending = new Map<string, { readonly key: AttemptKey; readonly done: PromiseWithResolvers<LogProgress> }>();
   /** Ended attempts whose logs were delivered, until their ends are reported. */
   readonly #delivered = new Set<string>();
-  /** The least recently served come first. */
-  #progress = new Map<string, Progress>();
+  /** The progress of each log by attempt name, the least recently served first. */
+  #progress = new Map<string, LogProgress>();
   #member: Member | null = null;
   #wake = new AbortController();
 
@@ -69,7 +69,7 @@ export class LogSender {
   }
 
   start(): void {
-    void this.#work();
+    void this.#sendUntilStopped();
   }
 
   stop(): void {
@@ -92,7 +92,7 @@ export class LogSender {
     const known = this.#member === this.#dependencies.link.current ? this.#progress.get(name) : undefined;
     const held = known !== undefined && !isDue(known, sizes) ? known : await this.#whenDelivered(key);
     this.#delivered.add(name);
-    // The end is refused, or repeats one that is committed.
+    // The member has no use for the log, because the end will be refused or repeats one that is committed.
     if (held.state === 'stale') return { ...event, end: { ...end, logBytes: sizes.stdout + sizes.stderr } };
     const missing = STREAMS.filter((stream) => held.sizes[stream] < sizes[stream]);
     const cut = [...new Set([...(end.cut ?? []), ...missing])];
@@ -110,26 +110,26 @@ export class LogSender {
       for (const end of ends) this.#delivered.delete(attemptName(end));
       return result;
     } catch (error) {
-      // The member may have refused them because it has lost a log.
+      // The member may have refused the ends because it has lost a log.
       for (const progress of ends.flatMap((end) => this.#progress.get(attemptName(end)) ?? []))
         progress.state = 'unconfirmed';
       throw error;
     }
   }
 
-  #whenDelivered(key: AttemptKey): Promise<Progress> {
-    const ending = this.#ending.get(attemptName(key)) ?? { key, done: Promise.withResolvers<Progress>() };
+  #whenDelivered(key: AttemptKey): Promise<LogProgress> {
+    const ending = this.#ending.get(attemptName(key)) ?? { key, done: Promise.withResolvers<LogProgress>() };
     this.#ending.set(attemptName(key), ending);
     this.#wake.abort();
     return ending.done.promise;
   }
 
-  async #work(): Promise<void> {
+  async #sendUntilStopped(): Promise<void> {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
       if (this.#wake.signal.aborted) this.#wake = new AbortController();
       try {
-        if ((await this.#round()) === 'done') await sleepOrAbort(this.#everyMs, { signal: this.#wake.signal });
+        if ((await this.#sendDue()) === 'done') await sleepOrAbort(this.#everyMs, { signal: this.#wake.signal });
       } catch (err) {
         this.#dependencies.logger.debug({ err }, 'logs could not be sent; trying again');
         await sleepOrAbort(this.#everyMs, { signal });
@@ -137,7 +137,7 @@ export class LogSender {
     }
   }
 
-  async #round(): Promise<'more' | 'done'> {
+  async #sendDue(): Promise<'more' | 'done'> {
     const member = this.#dependencies.link.current;
     if (member === null) return 'done';
     if (member !== this.#member) this.#progress = new Map();
@@ -151,8 +151,8 @@ export class LogSender {
     return due.some(({ progress, sizes }) => isDue(progress, sizes)) ? 'more' : 'done';
   }
 
-  /** Logs are served in turn, so that a fast one leaves room for the others. */
-  #findDue(): readonly Due[] {
+  /** Returns the logs that need a call. Logs are served in turn, so that a fast one leaves room for the others. */
+  #findDue(): readonly DueLog[] {
     const running = this.#dependencies.assignments.list().filter(({ current }) => current.state === 'running');
     const keys = new Map<string, AttemptKey>();
     for (const { id: job, current } of running) {
@@ -162,7 +162,7 @@ export class LogSender {
     for (const [name, { key }] of this.#ending) keys.set(name, key);
     for (const name of this.#progress.keys())
       if (!keys.has(name) && !this.#delivered.has(name)) this.#progress.delete(name);
-    const due: Due[] = [];
+    const due: DueLog[] = [];
     const inTurn = [...keys.keys().filter((name) => !this.#progress.has(name)), ...this.#progress.keys()];
     for (const name of inTurn) {
       const key = keys.get(name);
@@ -182,9 +182,9 @@ export class LogSender {
     return due;
   }
 
-  /** @returns the first of these logs, as many as fit into one call */
-  async #read(due: readonly Due[]): Promise<SentLog[]> {
-    const room: Room = { ...LOG_CALL_LIMITS };
+  /** Reads the first of these logs, as many as fit into one call. */
+  async #read(due: readonly DueLog[]): Promise<SentLog[]> {
+    const room: CallCapacity = { ...LOG_CALL_LIMITS };
     const logs: SentLog[] = [];
     for (const log of due.slice(0, LOG_CALL_LIMITS.logs)) {
       if (room.bytes <= 0 || room.pieces <= 0) break;
@@ -195,7 +195,7 @@ export class LogSender {
     return logs;
   }
 
-  async #readPieces({ key, sizes, progress }: Due, room: Room): Promise<SentLog['pieces']> {
+  async #readPieces({ key, sizes, progress }: DueLog, room: CallCapacity): Promise<SentLog['pieces']> {
     const [first, second] = unsent(progress, sizes);
     if (first === undefined) return [];
     const query = { stream: second === undefined ? first : 'both', follow: false, tail: null } as const;
@@ -220,7 +220,7 @@ export class LogSender {
     return pieces;
   }
 
-  #accept({ key, progress }: Due, receipt: LogReceipt): void {
+  #accept({ key, progress }: DueLog, receipt: LogReceipt): void {
     const name = attemptName(key);
     progress.state = receipt.kind === 'stale' ? 'stale' : 'confirmed';
     if (receipt.kind === 'held') {
@@ -232,7 +232,7 @@ export class LogSender {
     if (this.#ending.has(name) && !isDue(progress, this.#readSizes(key))) this.#settle(name, progress);
   }
 
-  #settle(name: string, progress: Progress): void {
+  #settle(name: string, progress: LogProgress): void {
     const ending = this.#ending.get(name);
     if (ending === undefined) return;
     this.#ending.delete(name);
@@ -250,10 +250,10 @@ export class LogSender {
   }
 }
 
-function unsent({ sizes: held, full }: Progress, sizes: LogOffsets): readonly OutputStream[] {
+function unsent({ sizes: held, full }: LogProgress, sizes: LogOffsets): readonly OutputStream[] {
   return STREAMS.filter((stream) => !full.includes(stream) && held[stream] < sizes[stream]);
 }
 
-function isDue(progress: Progress, sizes: LogOffsets): boolean {
+function isDue(progress: LogProgress, sizes: LogOffsets): boolean {
   return progress.state === 'unconfirmed' || (progress.state === 'confirmed' && unsent(progress, sizes).length > 0);
 }

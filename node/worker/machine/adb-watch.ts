@@ -9,16 +9,19 @@ import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { readAtMost } from '../../platform/streams/byte-reader.ts';
 import { describeAndroidDevice, isUsableSerial, toLabel } from './android-device.ts';
 
-/** `pauseMs` lies between two checks of a quiet or unreachable server, and of a device that is not ready. */
+/**
+ * The time limit of an answer, and the pause between two checks of a quiet or unreachable server or of a device that is
+ * not ready.
+ */
 const TIMING = { answerMs: 10_000, pauseMs: 2_000 };
-/** Running jobs need their lease renewed, so a node does not wait longer for its devices. */
+/** How long a starting node waits for its devices. The time is short, because running jobs need their lease renewed. */
 const FIRST_LOOK_MS = 1_000;
 const PROPERTIES_BYTES = 1024 * 1024;
 const ONLINE = 'device';
 
 export interface AdbWatchOptions {
   readonly server: Address;
-  /** Those of `--device`, which are not offered a second time. */
+  /** The devices of `--device`, which are not offered a second time. */
   readonly declared: readonly Device[];
   readonly timing?: typeof TIMING;
 }
@@ -26,7 +29,7 @@ export interface AdbWatchOptions {
 /** A line of the server's list. It is replaced when its state changes. */
 interface Entry {
   readonly state: string;
-  /** A text says why it cannot be used. Null: it is booting, or has not answered yet. */
+  /** The device, or a text that says why it cannot be used. Null while it is booting or has not answered yet. */
   result: Device | string | null;
 }
 
@@ -77,7 +80,10 @@ export class AdbWatch {
     }
   }
 
-  /** Returns when nothing changes for a while: only a new request shows that the server still answers. */
+  /**
+   * Follows the server's list, and returns when nothing changes for a while. Only a new request shows that the server
+   * still answers.
+   */
   async #track(connection: AdbConnection, deadline: NodeJS.Timeout): Promise<void> {
     await connection.request('host:track-devices');
     let list: string | typeof TIMED_OUT = await connection.readMessage();
@@ -100,7 +106,10 @@ export class AdbWatch {
     this.#publish();
   }
 
-  /** Each device is asked separately, so one that hangs does not delay the others. */
+  /**
+   * Asks a device for its properties until it is ready. Each device is asked separately, so one that hangs does not
+   * delay the others.
+   */
   async #examine(serial: string, entry: Entry): Promise<void> {
     const { signal } = this.#stop;
     const isCurrent = (): boolean => !signal.aborted && this.#entries.get(serial) === entry;
@@ -153,8 +162,8 @@ export class AdbWatch {
     const exposure = ways.find(Boolean);
     const devices = withoutDuplicates(ready).map((device) => (exposure ? { ...device, exposure } : device));
     problems.push(...describeLookalikes(ready));
-    if (devices.splice(LIMITS.devices - declared.length).length > 0)
-      problems.push(`a machine offers at most ${LIMITS.devices} devices`);
+    const excess = devices.splice(LIMITS.devices - declared.length);
+    if (excess.length > 0) problems.push(`a machine offers at most ${LIMITS.devices} devices`);
     const warning = `devices of --adb-server ${formatAddress(server)} are not offered: ${problems.join('; ')}`;
     this.#warnings.set('devicesUnusable', problems.length > 0 ? warning : null);
     if (this.#entries.values().every(({ result }) => result !== null)) this.#firstLook.resolve();
@@ -164,7 +173,7 @@ export class AdbWatch {
   }
 }
 
-/** The state of each serial number, such as `device`, `offline` or `no permissions`. */
+/** Returns the state of each serial number, such as `device`, `offline` or `no permissions`. */
 function readStates(list: string): ReadonlyMap<string, string> {
   const states = new Map<string, string>();
   for (const [, serial = '', state = ''] of list.matchAll(/^(.*)\t([a-z ]*)/gm)) {
@@ -178,14 +187,17 @@ function readStates(list: string): ReadonlyMap<string, string> {
   return states;
 }
 
-/** Of several connections to one device, the direct one is used. */
+/** Keeps one of several connections to the same device, preferably the direct one. */
 function withoutDuplicates(devices: readonly Device[]): Device[] {
   return [...Map.groupBy(devices, ({ hardware }) => hardware)].flatMap(
     ([hardware, same]) => same.find(({ env }) => env['ANDROID_SERIAL'] === hardware) ?? same.slice(0, 1),
   );
 }
 
-/** A phone rarely has two addresses, so these are probably several devices with one serial number. */
+/**
+ * Returns warnings about devices with several network addresses. A phone rarely has two, so these are probably several
+ * devices with one serial number.
+ */
 function describeLookalikes(devices: readonly Device[]): readonly string[] {
   return [...Map.groupBy(devices, ({ hardware }) => hardware).values()]
     .map((same) => same.map(({ env }) => env['ANDROID_SERIAL'] ?? '').filter((serial) => parseAddress(serial) !== null))

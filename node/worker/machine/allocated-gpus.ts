@@ -6,10 +6,10 @@ type Lists = ReadonlyMap<string, readonly string[]>;
 
 const CUDA = 'CUDA_VISIBLE_DEVICES';
 const ROCR = 'ROCR_VISIBLE_DEVICES';
-/** With AMD's GPUs, these select among those that `ROCR` leaves visible. */
+/** The variables that, with AMD's GPUs, select among those that `ROCR` leaves visible. */
 const AFTER_ROCR = [CUDA, 'HIP_VISIBLE_DEVICES', 'GPU_DEVICE_ORDINAL'];
 const SELECTORS = [...AFTER_ROCR, ROCR, 'ZE_AFFINITY_MASK'];
-/** Some runtimes treat an empty list as no restriction. */
+/** The value that selects no GPU. Some runtimes treat an empty list as no restriction. */
 const NO_GPU = '-1';
 const UUID = /^(?:GPU|MIG)-/;
 
@@ -22,8 +22,8 @@ export function sharedGpus(env: Environment): Pick<RunnerConfig, 'gpuVariables'>
 }
 
 /**
- * The GPUs that were allocated to a worker, as devices for its jobs. It offers no more than these. Empty if nothing
- * says which they are, or if the operator has declared them as devices.
+ * Returns the GPUs that were allocated to a worker, as devices for its jobs. The worker offers no more than these. The
+ * result is empty if nothing says which they are, or if the operator has declared them as devices.
  */
 export function allocatedGpus(
   env: Environment,
@@ -54,17 +54,19 @@ export function allocatedGpus(
   };
 }
 
-/** The lists that are divided among jobs, by their variables. */
+/**
+ * Returns the lists of GPUs to divide among jobs, by the name of their variable, or null if the environment has none.
+ */
 function namedGpus(env: Environment): Lists | null {
   const lists = new Map(SELECTORS.filter((name) => env[name] !== undefined).map((name) => [name, idsIn(env[name])]));
   if (AFTER_ROCR.some((name) => lists.has(name))) lists.delete(ROCR);
   if (lists.size > 0) return lists;
-  // Only container runtimes read this one. Its indices are those of the host, but a UUID is valid everywhere.
+  // Only container runtimes read this variable. Its indices are those of the host, but a UUID is valid everywhere.
   const uuids = idsIn(env['NVIDIA_VISIBLE_DEVICES']).filter((id) => UUID.test(id));
   return uuids.length > 0 ? new Map([[CUDA, uuids]]) : null;
 }
 
-/** As CUDA reads a list: up to the first invalid entry, such as `-1` or Slurm's `NoDevFiles`. */
+/** Parses a list of GPUs as CUDA does: up to the first invalid entry, such as `-1` or Slurm's `NoDevFiles`. */
 function idsIn(list = ''): readonly string[] {
   const ids = [...new Set(list.split(',').map((id) => id.trim()))];
   const invalid = ids.findIndex((id) => !/^\d/.test(id) && !UUID.test(id));

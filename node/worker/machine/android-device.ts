@@ -3,7 +3,7 @@ import { ANDROID_KIND, type Device } from '../../../src/resources/devices.ts';
 import { type Address, formatAddress, isLoopback, parseAddress } from '../../platform/net/address.ts';
 import { findExposure, VIRTUAL_HARDWARE } from '../../runner/index.ts';
 
-/** The names are those of Marathon's pooling strategies. */
+/** The Android property behind each label. The labels are named after Marathon's pooling strategies. */
 const PROPERTY_OF_LABEL = {
   abi: 'ro.product.cpu.abi',
   manufacturer: 'ro.product.manufacturer',
@@ -11,17 +11,26 @@ const PROPERTY_OF_LABEL = {
   'os-version': 'ro.build.version.sdk',
 };
 
-/** A device chooses its own serial number, and the server reads most texts with a colon as a pattern or a command. */
+/**
+ * The serial numbers that are safe to send to the adb server. A device chooses its own, and the server reads most texts
+ * with a colon as a pattern or a command.
+ */
 const SERIAL = /^(?!(?:usb|product|model|device|tcp|udp):)(?:\w[\w.-]*|\[[\da-f:]+\])(?::\d+)?$/;
 
-/** Many devices have these. The `ro.serialno` of virtual hardware belongs to its system image too. */
+/**
+ * Serial numbers that many devices share. The `ro.serialno` of virtual hardware is not unique either, because it
+ * belongs to the system image.
+ */
 const PLACEHOLDER_SERIAL = /^(?:EMULATOR|unknown$)/;
 
 export function isUsableSerial(serial: string): boolean {
   return serial.length <= LIMITS.androidSerialLength && SERIAL.test(serial);
 }
 
-/** @param properties the output of `getprop` @returns null while the device is booting */
+/**
+ * Describes a device by its properties, or returns null while it is booting.
+ * @param properties the output of `getprop`
+ */
 export async function describeAndroidDevice(
   server: Address,
   serial: string,
@@ -49,7 +58,7 @@ export function toLabel(text = ''): string {
   return text.slice(0, LIMITS.androidLabelLength).replaceAll(/^\W|[^\w .()+-]/g, '_') || 'unknown';
 }
 
-/** The serial number that a device on the network has when it is also connected directly. */
+/** Returns the serial number that a device on the network has when it is also connected directly. */
 function identifyHardware(serial: string, builtIn: string): string {
   const address = parseAddress(serial);
   if (address === null && !serial.includes('._adb')) return serial;

@@ -13,7 +13,10 @@ export interface CheckedSettings extends Pick<RunnerConfig, 'isolations' | 'jobU
   readonly keyFiles: readonly string[];
 }
 
-/** Warns about settings for jobs that do not have their effect on this machine. @throws a system error */
+/**
+ * Warns about settings for jobs that do not have their effect on this machine.
+ * @throws a system error
+ */
 export async function checkSettings(
   warnings: Pick<NodeWarnings, 'set'>,
   settings: CheckedSettings,
@@ -34,7 +37,10 @@ export async function checkSettings(
   }
 }
 
-/** The runner process opens the data folder itself to that user, but not the folders above it. */
+/**
+ * Returns a warning if the job user cannot reach the data folder, and otherwise null. The runner process opens the data
+ * folder itself to that user, but not the folders above it.
+ */
 async function tryJobUser(user: string, dataDir: string): Promise<string | null> {
   const above = dirname(realpathSync(dataDir));
   const command = [...becomeUser(findJobAccount(user), 'asItsPrograms'), '/bin/sh', '-c', 'cd "$0"', above];

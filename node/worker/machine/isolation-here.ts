@@ -11,20 +11,22 @@ export interface WantedIsolation {
   readonly isolations: readonly Isolation[];
   /** The user as which jobs run; null for that of the node. */
   readonly jobUser: string | null;
-  /** As in `RunnerConfig`. */
+  /** Absolute paths that sandboxes see besides the system. */
   readonly sandboxPaths?: readonly string[];
   readonly privileged?: true;
 }
 
 /** What the connected runner process can do. */
 export interface RunnerAbilities extends OfferedIsolations {
-  /** The highest level of a cluster whose jobs it can run. */
+  /** The highest level of a cluster whose jobs the runner process can run. */
   readonly level: number;
   /** Privileged services are allowed and can run. */
   readonly privileged?: true;
 }
 
-/** What this machine supports and its configuration allows, in the order of the configuration. */
+/**
+ * Returns the isolations that this machine supports and its configuration allows, in the order of the configuration.
+ */
 export function isolationsHere(allowed: readonly Isolation[], supported: readonly Isolation[]): readonly Isolation[] {
   return allowed.filter((isolation) => supported.includes(isolation));
 }
@@ -37,15 +39,18 @@ export function privilegedLabel(abilities: RunnerAbilities): Readonly<Record<str
   return abilities.privileged ? { [isolationLabel('privileged')]: OFFERED } : {};
 }
 
-/** The label is not enough, because a job may have been assigned before a restart. */
+/**
+ * Returns why a job with privileged services cannot run here, or null if nothing prevents it. The label is not enough,
+ * because a job may have been assigned before a restart.
+ */
 export function privilegeObstacle(spec: JobSpec, { privileged }: WantedIsolation): Obstacle | null {
   if (privileged || !isPrivileged(spec)) return null;
   return { kind: 'missing', reason: 'this machine was started without --privileged, which a service of the job needs' };
 }
 
 /**
- * How a job runs on this machine. The default does not depend on what the machine supports: a job that specifies none
- * must not run with weaker isolation because a program is missing.
+ * Returns the isolation with which a job runs on this machine, or why it cannot run. The default does not depend on
+ * what the machine supports: a job that specifies none must not run with weaker isolation because a program is missing.
  */
 export function isolationHere(spec: JobSpec, allowed: readonly Isolation[]): Isolation | Obstacle {
   const isolation = isolationOf(spec) ?? defaultOf(allowed);
@@ -54,7 +59,10 @@ export function isolationHere(spec: JobSpec, allowed: readonly Isolation[]): Iso
 }
 
 /**
- * Why jobs cannot run. `probing`: the check is still running. `outdated`: they can once the runner process is replaced.
+ * Why jobs cannot run on this machine.
+ * - `probing`: the check of the machine is still running.
+ * - `outdated`: they can run once the runner process is replaced.
+ * - `missing`: the machine or its configuration lacks something.
  */
 export interface Obstacle {
   readonly kind: 'probing' | 'outdated' | 'missing';
@@ -71,7 +79,7 @@ export function levelObstacle(spec: JobSpec, level: number): Obstacle | null {
   return { kind: 'outdated', reason: 'the runner process of an earlier version does not know all fields of the job' };
 }
 
-/** Why jobs with the default isolation, which any runner may get, cannot run; null if they can. */
+/** Returns why jobs with the default isolation, which any runner may get, cannot run, or null if they can. */
 export function findObstacle(wanted: WantedIsolation, runner: RunnerAbilities): Obstacle | null {
   const isolation = defaultOf(wanted.isolations);
   if (isolation === null) return { kind: 'missing', reason: '--isolation allows only jobs with an image' };
@@ -86,7 +94,9 @@ export function findObstacle(wanted: WantedIsolation, runner: RunnerAbilities): 
     : { kind: 'missing', reason: `jobs cannot run here with the isolation "${isolation}": ${missing}` };
 }
 
-/** Whether an allowed isolation is still being tried. Runner processes that know none never report on them. */
+/**
+ * Whether an allowed isolation is still being tried. A runner process that predates isolations never reports on them.
+ */
 export function isProbing(
   { isolations: allowed }: WantedIsolation,
   { level, isolations, missing }: RunnerAbilities,
@@ -96,7 +106,7 @@ export function isProbing(
   );
 }
 
-/** What every assignment says about how its job is separated from the machine. */
+/** Returns the fields of an assignment that say how its job is separated from the machine. */
 export function enclosureOf(
   isolation: Isolation,
   { jobUser, sandboxPaths = [] }: Pick<WantedIsolation, 'jobUser' | 'sandboxPaths'>,
@@ -108,7 +118,7 @@ export function enclosureOf(
   };
 }
 
-/** The isolation of jobs that do not choose one; null if only images are allowed. */
+/** Returns the isolation of jobs that do not choose one, or null if only images are allowed. */
 export function defaultOf(allowed: readonly Isolation[]): Isolation | null {
   return allowed.find((isolation) => isolation !== 'image') ?? null;
 }

@@ -8,7 +8,7 @@ const RECHECK_MS = 30_000;
 const LISTING_MS = 30_000;
 
 export interface KeptDevicesOptions {
-  /** As in `RunnerLayout`. */
+  /** The folder with the records of the devices. */
   readonly deviceRecords: string;
   readonly recheckMs?: number;
 }
@@ -16,7 +16,7 @@ export interface KeptDevicesOptions {
 /** What was concluded from one version of a device's record. */
 interface Finding {
   readonly version: string;
-  /** Null: the device is expected to accept every project. */
+  /** The only project that may use the device, or null if the device is expected to accept every project. */
   project: string | null;
   isChecking: boolean;
 }
@@ -31,7 +31,7 @@ export class KeptDevices {
   readonly #options: KeptDevicesOptions;
   readonly #stop = new AbortController();
   readonly #timer: Repeating;
-  /** By `hardwareOf` the device. */
+  /** The finding for each device, by `hardwareOf`. */
   readonly #findings = new Map<string, Finding>();
   #devices: readonly Device[] = [];
   #held: readonly string[] = [];
@@ -44,7 +44,7 @@ export class KeptDevices {
     this.#timer = every(options.recheckMs ?? RECHECK_MS, () => this.#recheck()).unref();
   }
 
-  /** The only project whose isolated jobs the device accepts; null if it accepts all. */
+  /** Returns the only project whose isolated jobs the device accepts, or null if it accepts all. */
   projectOf(device: Device): string | null {
     return this.#findings.get(hardwareOf(device))?.project ?? null;
   }
@@ -53,7 +53,10 @@ export class KeptDevices {
     this.#listener = listener;
   }
 
-  /** Reads the records that have changed. @param held as `heldAndroid` in `OfferedIsolations` */
+  /**
+   * Reads the records of these devices that have changed.
+   * @param held the devices that attempts hold, as `heldAndroid` in `OfferedIsolations`
+   */
   follow(devices: readonly Device[], held: readonly string[]): Promise<void> {
     this.#devices = devices;
     this.#held = held;
@@ -77,6 +80,7 @@ export class KeptDevices {
     const hardware = hardwareOf(device);
     const file = recordFileOf(this.#options.deviceRecords, { hardware });
     const use = this.#held.includes(hardware) ? 'held' : 'free';
+    // A device may have no record yet, which counts as a version of its own.
     const stats = await stat(file).catch(() => null);
     const version = `${use} ${stats?.ino} ${stats?.mtimeMs}`;
     if (version === this.#findings.get(hardware)?.version) return;
@@ -101,6 +105,7 @@ export class KeptDevices {
     const android = { serial: device.env['ANDROID_SERIAL'] ?? '', server: adbServerOf(device.env), hardware };
     const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(LISTING_MS)]);
     const file = recordFileOf(this.#options.deviceRecords, android);
+    // If the check fails, the device is released. The runner process still checks it before a job uses it.
     const refuses = await wouldRefuse(android, file, signal).catch(() => false);
     finding.isChecking = false;
     if (refuses) return;

@@ -8,11 +8,11 @@ import type { Assignments } from '../control/control.ts';
 /** The pause before a check. It grows with each one, so that a machine that keeps failing gets few jobs. */
 const PAUSE_MS = 1_000;
 const PAUSE_MS_MAX = 60_000;
-/** After this time without a pause, the next one is short again. */
+/** After the runner has been active for this long, the pause before a check is short again. */
 const BACKOFF_RESET_MS = 10 * 60_000;
 const TIMEOUT_MS = 30_000;
 
-/** The program that exists on every machine of a cluster is Node itself. */
+/** The job that checks a machine. It runs Node itself, the one program that exists on every machine of a cluster. */
 export const CHECK = { command: [process.execPath, '--version'] };
 
 export interface MachineCheckDependencies {
@@ -26,9 +26,9 @@ export interface MachineCheckOptions {
   readonly enclosure: Pick<Assignment, 'isolation' | 'user' | 'sandboxPaths'>;
   /** Whether this machine can write the inputs of jobs and store their outputs. */
   readonly canStore: () => Promise<boolean>;
-  /** The connected runner process, or null if there is none. */
+  /** Returns the incarnation of the connected runner process, or null if there is none. */
   readonly incarnation: () => Incarnation | null;
-  /** The machine can start programs again, so this runner is to be registered again, which ends its pause. */
+  /** Called when the machine can start programs again. The runner must then register again, which ends its pause. */
   readonly succeeded: (incarnation: Incarnation) => void;
 }
 
@@ -52,7 +52,7 @@ export class MachineCheck {
     this.#options = options;
   }
 
-  /** To be called when the record of this runner may have changed. */
+  /** Starts or stops the checks. Call it when the record of this runner may have changed. */
   review(): void {
     const { assignments, logger } = this.#dependencies;
     const reason = assignments.pauseReason();
@@ -68,7 +68,7 @@ export class MachineCheck {
     }
   }
 
-  /** Whether an event of the runner is about a check and not about a job. */
+  /** Handles an event of the runner process if it is about a check and not about a job, and returns whether it was. */
   handles(event: RunnerEvent): boolean {
     if (event.kind === 'gone') this.#checks.clear();
     if (!('job' in event) || !this.#checks.has(event.job)) return false;
@@ -89,7 +89,7 @@ export class MachineCheck {
     this.#timer = null;
   }
 
-  /** Continues until the pause is over, because a check or the registration after it may get no answer. */
+  /** Schedules checks until the pause is over, because a check or the registration after it may get no answer. */
   #checkLater(): void {
     this.#timer = setTimeout(() => {
       this.#checkLater();

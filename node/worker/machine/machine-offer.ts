@@ -25,7 +25,7 @@ import type { RunnerConfig } from './machine.ts';
 const OUTDATED =
   'jobs that an earlier version has started still run: until they have ended, all jobs are started, isolated and limited as in that version';
 const DECLARED_ON_NETWORK = `any job may reach the Android devices of --device that are on the network; see ${DEVICE_SET_UP}`;
-/** Further kept devices are not announced, because the labels of a worker are limited. */
+/** The number of kept devices that are announced. The rest are not, because the labels of a worker are limited. */
 const MOST_KEPT_LABELS = 16;
 
 export interface MachineOfferDependencies {
@@ -40,7 +40,7 @@ export type MachineOfferOptions = Pick<RunnerConfig, 'isolations' | 'namedIsolat
   Partial<Pick<RunnerConfig, 'devices'>>;
 
 export interface CurrentOffer extends RunnerAbilities {
-  /** What the adb server has, and the custom resource for it. */
+  /** The devices of the adb server, and the custom resource for them. */
   readonly android?: {
     readonly devices: readonly Device[];
     readonly custom: Resources['custom'];
@@ -56,8 +56,8 @@ export interface DeclaredResources extends Pick<RunnerConfig, 'adbServer'> {
 }
 
 /**
- * Combines the configuration with the trials of the runner process and of the node. A machine offers what is allowed and
- * has worked, and warns about what is less than its operator asked for.
+ * Combines the configuration with the trials of the runner process and of the node. A machine offers what is allowed
+ * and has worked, and warns if that is less than its operator asked for.
  */
 export class MachineOffer {
   readonly #dependencies: MachineOfferDependencies;
@@ -70,7 +70,7 @@ export class MachineOffer {
     this.#options = options;
   }
 
-  /** Called when the abilities may have changed although the runner process has reported nothing. */
+  /** Sets the function that is called when the abilities may have changed without a report of the runner process. */
   onChange(listener: (abilities: CurrentOffer) => void): void {
     const report = (): void => {
       if (this.#last !== null) listener(this.review(this.#last.offered, this.#last.level));
@@ -80,7 +80,10 @@ export class MachineOffer {
     this.#dependencies.kept?.onChange(report);
   }
 
-  /** @param level that of the runner process */
+  /**
+   * Returns what the machine offers now, and updates the warnings about what it lacks.
+   * @param level that of the runner process
+   */
   review(offered: OfferedIsolations, level: number): CurrentOffer {
     const { warnings, adb } = this.#dependencies;
     const { isolations: allowed, namedIsolations, devices = [] } = this.#options;
@@ -88,7 +91,7 @@ export class MachineOffer {
     const { isolations, missing } = this.#withEngine(offered);
     for (const isolation of ISOLATIONS) {
       const reason = namedIsolations.includes(isolation) ? missing[isolation] : undefined;
-      warnings.set('isolationMissing', reason === undefined ? null : describe(isolation, reason), isolation);
+      warnings.set('isolationMissing', reason === undefined ? null : describeMissing(isolation, reason), isolation);
     }
     warnings.set('limitsNotEnforced', offered.unenforced ?? null);
     warnings.set('runnerOutdated', level < LATEST_LEVEL ? OUTDATED : null);
@@ -108,7 +111,10 @@ export class MachineOffer {
     };
   }
 
-  /** @param problem why images or control groups do not work here */
+  /**
+   * Offers privileged services if they are allowed and can run.
+   * @param problem why images or control groups do not work here
+   */
   #offerPrivileged(problem: string | undefined, level: number): Pick<RunnerAbilities, 'privileged'> {
     if (!this.#options.privileged) return {};
     const warning = problem === undefined ? null : `--privileged is not offered: ${problem}`;
@@ -116,7 +122,10 @@ export class MachineOffer {
     return warning === null && levelHas(level, 'spec.services.privileged') ? { privileged: true } : {};
   }
 
-  /** An unplugged device counts while it is held, or the cluster would charge its job for one of the others. */
+  /**
+   * Offers the devices of the adb server. An unplugged device counts while it is held, or the cluster would charge its
+   * job for one of the others.
+   */
   #offerAndroid({ heldAndroid = [] }: OfferedIsolations, exposure: string | undefined): Pick<CurrentOffer, 'android'> {
     const { adb, kept } = this.#dependencies;
     if (adb === undefined) return {};
@@ -136,7 +145,10 @@ export class MachineOffer {
     return Object.fromEntries(entries.slice(0, MOST_KEPT_LABELS));
   }
 
-  /** Images need both: the runner process starts containers, and the node stores their layers. */
+  /**
+   * Withholds the isolation `image` until the engine has worked. Images need both the runner process, which starts
+   * containers, and the node, which stores their layers.
+   */
   #withEngine(offered: OfferedIsolations): OfferedIsolations {
     const { engine, logger } = this.#dependencies;
     if (!this.#options.isolations.includes('image') || offered.missing.image !== undefined) {
@@ -154,11 +166,14 @@ export class MachineOffer {
   }
 }
 
-function describe(isolation: Isolation, reason: string): string {
+function describeMissing(isolation: Isolation, reason: string): string {
   return `--isolation ${isolation} is not offered: ${reason}`;
 }
 
-/** Why a job cannot get its GPUs or custom resources after a restart of the node. @param level that of the runner process */
+/**
+ * Returns why a job cannot get its GPUs or custom resources after a restart of the node, or null if it can.
+ * @param level that of the runner process
+ */
 export function resourceObstacle(
   { resources }: JobSpec,
   { total, devices, adbServer }: DeclaredResources,
@@ -168,7 +183,7 @@ export function resourceObstacle(
     return { kind: 'missing', reason: 'this machine no longer has the GPUs that the job requests' };
   if (resources?.custom === undefined) return null;
   const { custom } = demandFromSpec(resources);
-  // That a device was unplugged is no fault of the machine: the runner process returns the job to the queue.
+  // An unplugged device is no fault of the machine, so the runner process returns such a job to the queue.
   const usesAdbServer = adbServer !== undefined && Object.hasOwn(custom, ANDROID_KIND);
   if (!fits({ ...ZERO, custom: usesAdbServer ? { ...custom, [ANDROID_KIND]: 0 } : custom }, total))
     return { kind: 'missing', reason: 'this machine no longer has the custom resources that the job requests' };

@@ -9,30 +9,34 @@ import { AMPLE } from '../../platform/fs/disk-room.ts';
 import type { Address } from '../../platform/net/address.ts';
 import { DEFAULT_RUNNER_OPTIONS, readProcessLimits, type RunnerOptions } from '../../runner/index.ts';
 
+/** The configuration of what a machine offers to jobs, and how it runs them. */
 export interface RunnerConfig {
-  /** Null for all CPUs of the machine. */
+  /** The number of CPUs for jobs, or null for all of the machine. */
   readonly cpu: number | null;
   readonly gpu: number;
   readonly memoryBytes: number | null;
   /** Amounts of custom resources that are no devices. */
   readonly resources: Readonly<Record<string, number>>;
   readonly devices: readonly Device[];
-  /** Its devices are offered too. Absent: no adb server is asked. */
+  /** The adb server whose devices are offered too. If absent, none is asked. */
   readonly adbServer?: Address;
-  /** The GPUs behind `gpu`. Absent: they are only counted. */
+  /** The devices behind `gpu`. If absent, GPUs are only counted. */
   readonly gpus?: readonly Device[];
-  /** They keep a plain process from GPUs that it has not requested, so its own variables can only narrow them. */
+  /**
+   * The variables that keep a plain process from GPUs that it has not requested. A job's own variables can only narrow
+   * them.
+   */
   readonly gpuVariables?: Readonly<Record<string, string>>;
-  /** For jobs that have a base environment and no image. Their own variables take precedence. */
+  /** Variables for jobs that have a base environment and no image. A job's own variables take precedence. */
   readonly variables?: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
   /** The allowed isolations. The first one that needs no image is the default. */
   readonly isolations: readonly Isolation[];
-  /** Those of them that the operator has named, and so expects to work. */
+  /** The allowed isolations that the operator has named, and so expects to work. */
   readonly namedIsolations: readonly Isolation[];
   /** Absolute paths that sandboxes see besides the system. */
   readonly sandboxPaths: readonly string[];
-  /** A name or number. Null: jobs run as the user of the node. */
+  /** The name or number of the user as which jobs run, or null for the user of the node. */
   readonly jobUser: string | null;
   /** Jobs may have privileged services. */
   readonly privileged?: true;
@@ -55,16 +59,16 @@ export interface WorkerDiskConfig {
   readonly diskLimitBytes: number | null;
 }
 
-/** Where programs write that ignore the TMPDIR and HOME of their job. */
+/** The folders to which programs write if they ignore the TMPDIR and HOME of their job. */
 const SCRATCH_FOLDERS = ['/tmp', '/var/tmp'];
-/** The members have the logs of a worker's ended attempts. */
+/** How many bytes of logs a worker keeps. That is little, because the members have the logs of its ended attempts. */
 const WORKER_KEPT_LOG_BYTES = 32 * 1024 * 1024;
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64' };
 /** The values that name a platform. Any other, such as `os=ubuntu`, is the operator's own word for the machine. */
 const PLATFORM_VALUES = /^(?:linux|darwin|win32|aix|sunos|\w+bsd|amd64|ia32|(?:arm|ppc|s390|riscv|loong|mips)\w*)$/;
 
-/** The resources of this machine or container for jobs, unless the configuration sets others. */
+/** Returns the resources of this machine or container for jobs, unless the configuration sets others. */
 export async function machineResources(config: RunnerConfig, dataDir: string): Promise<Resources> {
   const disk = await statfs(dataDir);
   const limits = readProcessLimits();
@@ -77,6 +81,7 @@ export async function machineResources(config: RunnerConfig, dataDir: string): P
   };
 }
 
+/** Divides a worker's disk between its jobs and its cache. */
 export function workerDisk(
   { dataDir, blobSpaceBytes, diskLimitBytes }: WorkerDiskConfig,
   freeBytes: number,
@@ -117,7 +122,7 @@ export function platformLabels(): { readonly os: string; readonly arch: string }
   return { os: platform(), arch: ARCHITECTURES[arch()] ?? arch() };
 }
 
-/** The true values of the labels that claim another platform, whose jobs would otherwise pass here. */
+/** Returns the true values of the labels that claim another platform, whose jobs would otherwise be placed here. */
 export function correctedLabels(given: RunnerConfig['labels']): Readonly<Record<string, string>> {
   const wrong = Object.entries(platformLabels()).filter(([label, own]) => {
     const claimed = platformName(label, given[label] ?? own);

@@ -8,7 +8,7 @@ export const WINDOW_BYTES = 256 * 1024;
 const PIECE_BYTES = 32 * 1024;
 
 export interface StreamLink {
-  /** @param written called once the frame has left this process */
+  /** Sends a frame, and calls `written` once it has left this process. */
   send(frame: StreamFrame, written?: () => void): void;
   closed(id: number): void;
 }
@@ -19,7 +19,7 @@ export class ByteStream extends Duplex {
   readonly #id: number;
   #credit = WINDOW_BYTES;
   /** Received bytes for which the other side has no new credit yet. */
-  #owed = 0;
+  #uncreditedBytes = 0;
   #resumeWrite: (() => void) | null = null;
   #remote: 'open' | 'ended' | 'gone' = 'open';
 
@@ -31,7 +31,10 @@ export class ByteStream extends Duplex {
     this.on('error', () => {});
   }
 
-  /** @throws Rejection when the other side breaks the protocol */
+  /**
+   * Handles a frame of the other side.
+   * @throws Rejection when the other side breaks the protocol
+   */
   receive(frame: StreamFrame): void {
     switch (frame.kind) {
       case 'data':
@@ -54,7 +57,10 @@ export class ByteStream extends Duplex {
     }
   }
 
-  /** @param when `afterReading`: what the other side has sent completely can still be read */
+  /**
+   * Ends the stream without informing the other side.
+   * @param when with `afterReading`, what the other side has sent completely can still be read
+   */
   abandon(error: Error, when: 'now' | 'afterReading' = 'now'): void {
     const isComplete = this.#remote === 'ended' && when === 'afterReading';
     this.#remote = 'gone';
@@ -65,17 +71,17 @@ export class ByteStream extends Duplex {
   }
 
   #receiveData(data: Uint8Array): void {
-    this.#owed += data.length;
-    if (this.#remote !== 'open' || this.#owed > WINDOW_BYTES)
+    this.#uncreditedBytes += data.length;
+    if (this.#remote !== 'open' || this.#uncreditedBytes > WINDOW_BYTES)
       throw new Rejection('tooLarge', 'more was sent on a stream than its reader has allowed');
-    // A copy, because a small piece would keep the whole buffer of the socket in memory.
+    // The data is copied, because a small piece would keep the whole buffer of the socket in memory.
     if (data.length > 0 && this.push(Buffer.from(data))) this._read();
   }
 
   override _read(): void {
-    if (this.#owed < WINDOW_BYTES / 4 || this.#remote !== 'open') return;
-    this.#link.send({ kind: 'credit', id: this.#id, bytes: this.#owed });
-    this.#owed = 0;
+    if (this.#uncreditedBytes < WINDOW_BYTES / 4 || this.#remote !== 'open') return;
+    this.#link.send({ kind: 'credit', id: this.#id, bytes: this.#uncreditedBytes });
+    this.#uncreditedBytes = 0;
   }
 
   override _write(chunk: Buffer, encoding: BufferEncoding, done: () => void): void {

@@ -15,17 +15,20 @@ export const SESSION_PROTOCOL = 'quorate.worker.v1';
 /** The largest message that each side accepts: the `maxPayload` of its WebSocket. */
 export const MESSAGE_BYTES_MAX = { member: 1024 * 1024, worker: 256 * 1024 * 1024 } as const;
 
-/** Calls that one side handles at the same time, and open streams of a connection. */
+/** The limits on the calls that one side handles at the same time, and on the open streams of a connection. */
 const CALLS_MAX = 256;
 const STREAMS_MAX = 256;
 /** With more than this unsent, the other side is considered to have stopped reading. */
 const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
-/** What a member reads from one worker per second. Each message counts as at least `MESSAGE_COST_BYTES`. */
+/**
+ * The number of bytes that a member reads from one worker per second. Each message counts as at least
+ * `MESSAGE_COST_BYTES`.
+ */
 const READ_BYTES_PER_SECOND = 8 * 1024 * 1024;
 const MESSAGE_COST_BYTES = 8 * 1024;
 /** The time for handling a message counts this many times, up to a maximum because the process may have been paused. */
 const HANDLING_COST = { factor: 10, maxMs: 500 } as const;
-/** The keys, values and list items in one message of a worker. */
+/** The limit on the keys, values and list items in one message of a worker. */
 const MESSAGE_VALUES_MAX = 20_000;
 const CALL_MS = 30_000;
 /** How long the other side has to read why the connection ends. */
@@ -34,12 +37,15 @@ const CLOSE_MS = 2_000;
 export type Failure = Rejection | Fault;
 
 export interface ConnectionDependencies<Peer> {
-  /** It is open already. */
+  /** A WebSocket that is already open. */
   readonly socket: WebSocket;
   readonly handlers: Handlers<Peer>;
-  /** Passed to each handler. */
+  /** The value that is passed to each handler. */
   readonly peer: Peer;
-  /** Called before each handler. @throws Rejection to refuse the message */
+  /**
+   * Called before each handler.
+   * @throws Rejection to refuse the message
+   */
   readonly admit?: (name: string) => void;
   /** Called with each error of a handler, and for calls that are refused before they reach one. */
   readonly failed?: (name: string, error: unknown) => void;
@@ -65,9 +71,9 @@ export class Connection<Peer = unknown> {
   };
   /** The ids of a member are even, those of a worker odd. */
   #nextId: number;
-  #handling = 0;
+  #activeCalls = 0;
   #heardAt = performance.now();
-  /** Counts the cost of what was read, in milliseconds. After a pause, that of one second may come at once. */
+  /** Counts the cost of what was read, in milliseconds. After a pause, one second's worth may come at once. */
   readonly #readCost = new RateLimiter(() => performance.now(), { everyMs: 1, burst: 1000 });
   #wasClosedByPeer = false;
   #pinged: 'no' | 'waiting' = 'no';
@@ -83,10 +89,10 @@ export class Connection<Peer = unknown> {
     this.#nextId = side === 'member' ? 0 : 1;
     const { socket } = dependencies;
     socket.on('message', (message: Buffer) => this.#receive(message));
-    socket.on('ping', () => this.#heard(0));
+    socket.on('ping', () => this.#noteReceived(0));
     socket.on('pong', () => {
       this.#pinged = 'no';
-      this.#heard(0);
+      this.#noteReceived(0);
     });
     socket.on('error', (error) => this.close(new Fault('peerUnreachable', `the connection failed: ${error.message}`)));
     socket.on('close', (code) => this.#end(new Fault('peerUnreachable', `the connection was closed (${code})`)));
@@ -97,7 +103,7 @@ export class Connection<Peer = unknown> {
     return this.#ended.signal;
   }
 
-  /** Whether the reason for the end is what the other side has sent. */
+  /** Whether the other side has closed the connection, and sent the reason. */
   get wasClosedByPeer(): boolean {
     return this.#wasClosedByPeer;
   }
@@ -108,15 +114,16 @@ export class Connection<Peer = unknown> {
   }
 
   /**
+   * Calls a handler of the other side, and returns its answer.
    * @throws what the handler threw; Rejection `notSupported` if the other side does not know the call; Fault `timedOut`
-   *   or `peerUnreachable` if the outcome is unknown
+   * or `peerUnreachable` if the outcome is unknown
    */
   async call<Request, Answer>(
     { name, answer }: Call<Request, Answer>,
     body: NoInfer<Request>,
     { timeoutMs = CALL_MS }: { readonly timeoutMs?: number } = {},
   ): Promise<Answer> {
-    if (this.signal.aborted) throw this.#unreachable();
+    if (this.signal.aborted) throw this.#endedFault();
     const id = this.#newId();
     const waiting = Promise.withResolvers<unknown>();
     this.#waiting.set(id, waiting);
@@ -130,19 +137,19 @@ export class Connection<Peer = unknown> {
     }
   }
 
-  /** It is lost if the connection has ended, and ignored by a version that does not know it. */
+  /** Sends a notification. It is lost if the connection has ended, and ignored by a version that does not know it. */
   notify<Body>({ name }: Notification<Body>, body: NoInfer<Body>): void {
     this.#send({ kind: 'notify', name, body });
   }
 
   /**
-   * Returns at once. The boundaries of writes are not kept. A refusal, or the end of the connection, destroys the stream
-   * with a `Rejection` or `Fault`.
+   * Opens a stream, without waiting for the other side. The boundaries of writes are not kept. A refusal, or the end of
+   * the connection, destroys the stream with a `Rejection` or `Fault`.
    */
   open<Request>({ name }: StreamKind<Request>, body: NoInfer<Request>): Duplex {
     const id = this.#newId();
     const stream = new ByteStream(this.#link, id);
-    if (this.signal.aborted) stream.abandon(this.#unreachable());
+    if (this.signal.aborted) stream.abandon(this.#endedFault());
     else if (this.#streams.size >= STREAMS_MAX) stream.abandon(tooMany('streams', STREAMS_MAX));
     else {
       this.#streams.set(id, stream);
@@ -151,7 +158,7 @@ export class Connection<Peer = unknown> {
     return stream;
   }
 
-  /** To be called at intervals. Ends the connection if the previous ping was not answered. */
+  /** Sends a ping, or ends the connection if the previous one was not answered. Call it at intervals. */
   ping(): void {
     if (this.signal.aborted) return;
     if (this.#pinged === 'waiting') return this.close(new Fault('timedOut', 'a ping was not answered'));
@@ -159,7 +166,7 @@ export class Connection<Peer = unknown> {
     this.#dependencies.socket.ping();
   }
 
-  /** The other side's `closed` resolves with the same reason, if it still reads. */
+  /** Ends the connection. The other side's `closed` resolves with the same reason, if it still reads. */
   close(reason: Failure): void {
     if (this.signal.aborted) return;
     this.#dependencies.socket.send(encodeFrame({ kind: 'close', error: encodeError(reason) }), () => {});
@@ -171,7 +178,7 @@ export class Connection<Peer = unknown> {
     const { socket } = this.#dependencies;
     this.#ended.abort(reason);
     this.#resolveClosed(reason);
-    const error = this.#unreachable();
+    const error = this.#endedFault();
     for (const { reject } of this.#waiting.values()) reject(error);
     for (const stream of this.#streams.values()) stream.abandon(error, 'afterReading');
     if (socket.readyState === socket.CLOSED) return;
@@ -179,7 +186,7 @@ export class Connection<Peer = unknown> {
     setTimeout(() => socket.terminate(), CLOSE_MS).unref();
   }
 
-  #unreachable(): Fault {
+  #endedFault(): Fault {
     return new Fault('peerUnreachable', `the session has ended: ${(this.signal.reason as Failure).message}`);
   }
 
@@ -190,25 +197,28 @@ export class Connection<Peer = unknown> {
   #send(frame: Frame, written?: () => void): void {
     if (this.signal.aborted) return;
     const { socket } = this.#dependencies;
-    if (socket.bufferedAmount > UNSENT_BYTES_MAX) return this.#stalled();
+    if (socket.bufferedAmount > UNSENT_BYTES_MAX) return this.#endAsStalled();
     const message = encodeFrame(frame);
     if (this.#side === 'worker' && message.length > MESSAGE_BYTES_MAX.member)
       throw new Rejection('tooLarge', `a message to a member may have at most ${MESSAGE_BYTES_MAX.member} bytes`);
     socket.send(message, written);
   }
 
-  #stalled(): void {
+  #endAsStalled(): void {
     this.#end(new Fault('overloaded', 'the other side does not read what is sent to it'));
     this.#dependencies.socket.terminate();
   }
 
-  /** A worker that sends too much is read more slowly, so that nothing is lost and only that worker waits. */
-  #heard(bytes: number, handlingMs = 0): void {
+  /**
+   * Notes that something has arrived, and charges its cost. A worker that sends too much is read more slowly, so that
+   * nothing is lost and only that worker waits.
+   */
+  #noteReceived(bytes: number, handlingMs = 0): void {
     this.#heardAt = performance.now();
     if (this.#side === 'worker' || this.signal.aborted) return;
     const { socket, throttled } = this.#dependencies;
-    // The library answers pings by itself.
-    if (socket.bufferedAmount > 2 * UNSENT_BYTES_MAX) return this.#stalled();
+    // The library answers pings by itself, so unsent data can grow without passing the check in `#send`.
+    if (socket.bufferedAmount > 2 * UNSENT_BYTES_MAX) return this.#endAsStalled();
     const costMs = Math.max(
       (1000 * Math.max(bytes, MESSAGE_COST_BYTES)) / READ_BYTES_PER_SECOND,
       Math.min(handlingMs * HANDLING_COST.factor, HANDLING_COST.maxMs),
@@ -236,7 +246,7 @@ export class Connection<Peer = unknown> {
       this.#dependencies.failed?.('frame', error);
       this.close(decodeError(encodeError(error)));
     }
-    this.#heard(message.length, performance.now() - began);
+    this.#noteReceived(message.length, performance.now() - began);
   }
 
   #dispatch(frame: Frame): void {
@@ -267,17 +277,17 @@ export class Connection<Peer = unknown> {
 
   async #answer({ id, name, body }: Extract<Frame, { kind: 'call' }>): Promise<void> {
     const handler = this.#handlers.calls.get(name);
-    this.#handling++;
+    this.#activeCalls++;
     try {
       if (handler === undefined) throw unknown(name);
       this.#dependencies.admit?.(name);
-      if (this.#handling > CALLS_MAX) throw tooMany('calls', CALLS_MAX);
+      if (this.#activeCalls > CALLS_MAX) throw tooMany('calls', CALLS_MAX);
       this.#send({ kind: 'answer', id, body: await handler(body, this.#peer, this.signal) });
     } catch (error) {
       this.#dependencies.failed?.(handler === undefined ? 'unknown' : name, error);
       this.#send({ kind: 'failure', id, error: encodeError(error) });
     } finally {
-      this.#handling--;
+      this.#activeCalls--;
     }
   }
 

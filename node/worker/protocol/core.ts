@@ -1,3 +1,4 @@
+// These are the messages with which a worker gets its jobs and reports on them. All calls but `probe` go to the member.
 import { z } from 'zod';
 import { isId } from '../../../src/base/checks.ts';
 import { jobReference, labelValue, shortText } from '../../../src/base/fields.ts';
@@ -10,17 +11,17 @@ import { isAttemptEnd } from '../../../src/state/index.ts';
 import { count, defineCall, defineNotification, noFields } from '../../platform/messages/declarations.ts';
 import type { ReportResult, RevealedSecret } from '../control/control.ts';
 
-/** The messages with which a worker gets its jobs and reports on them. All calls but `probe` go to the member. */
-
 /** A member serves the versions from `oldest` on. New calls and fields need no new version. */
 export const PROTOCOL_VERSIONS = { oldest: 1, current: 1 } as const;
 /** The most items in one report. */
 export const REPORTS_MAX = 256;
-/** Sums of many such amounts are still exact. */
+/** The largest amount in a report. It is small enough that sums of many amounts are still exact. */
 const AMOUNT_MAX = 2 ** 46;
 const DIGEST = /^(sha256|blake3):[0-9a-f]{64}$/;
 
-/** A worker trusts its members, so what they send is not checked in depth. */
+/**
+ * Returns a schema for a value from a member. A worker trusts its members, so what they send is not checked in depth.
+ */
 const fromMember = <Value>() => z.custom<Value>((value) => typeof value === 'object' && value !== null);
 
 const time = z.number().nonnegative();
@@ -35,6 +36,7 @@ const namesTo = <Value>(value: z.ZodType<Value>) =>
     .refine((all) => Object.keys(all).length <= 2 * LIMITS.labels, 'has too many entries')
     .readonly();
 
+/** A member's answer to `hello`. */
 export interface Welcome {
   readonly protocol: number;
   readonly member: NodeId;
@@ -45,8 +47,8 @@ export interface Welcome {
 }
 
 /**
- * The first call of a session. The whole assignments arrive before its answer, and are not older than `index`: the
- * highest that the worker has seen, or 0.
+ * The first call of a session. `index` is the highest log index that the worker has seen, or 0. All assignments arrive
+ * before the answer, and are not older than that index.
  */
 export const hello = defineCall(
   'hello',
@@ -59,7 +61,7 @@ export interface AssignedJob {
   readonly job: LiveJob;
   /** QUORATE_TOKEN of the current attempt. */
   readonly token: string;
-  /** By name, in the job's project: those of its spec and those for the registries of its images. */
+  /** The secrets of the job's spec and those for the registries of its images, by their name in the job's project. */
   readonly secrets: Readonly<Record<string, RevealedSecret>>;
   readonly memoryRule: NonNullable<QueueSettings['memory']>;
   readonly extras: { readonly traceparent?: string };
@@ -74,19 +76,24 @@ export type AssignmentChange =
 export interface AssignmentUpdate {
   /** `whole`: the changes are all jobs of this worker, and replace those that it knows. */
   readonly scope: 'whole' | 'changes';
-  /** The log index up to which this is complete. */
+  /** The log index up to which this update is complete. */
   readonly index: number;
-  /** In the order in which they happened. The successor of a job is the one whose `takesOverFrom` names it. */
+  /**
+   * The changes in the order in which they happened. The successor of a job is the one whose `takesOverFrom` names it.
+   */
   readonly changes: readonly AssignmentChange[];
   readonly level: number;
   readonly pauseReason: string | null;
   /** Whether the runner is being drained. */
   readonly draining: boolean;
-  /** At zero the runner drains by itself. Absent: it has no limit, or the cluster's level is below 4. */
+  /**
+   * How many more jobs the runner may get before it drains by itself. Absent if it has no limit, or if the cluster's
+   * level is below 4.
+   */
   readonly jobsLeft?: number;
 }
 
-/** From the member. What a call has changed arrives before its answer. */
+/** Tells a worker its jobs. The changes that a call has caused arrive before its answer. */
 export const assignments = defineNotification('assignments', fromMember<AssignmentUpdate>());
 
 const amount = count.max(AMOUNT_MAX);
@@ -116,7 +123,10 @@ export const register = defineCall(
 
 export const started = defineCall('started', listOf(z.object({ ...attemptKey, incarnation, at: time })), results);
 
-/** The check of the state is used, because an invalid command would fail the reports of other workers too. */
+/**
+ * The end of an attempt. It must pass the state's own check, because an invalid command would fail the reports of other
+ * workers too.
+ */
 const attemptEnd = z
   .custom<AttemptEnd>((value) => isAttemptEnd(value), { message: 'is not the end of an attempt', abort: true })
   .refine(({ outputs }) => outputs === undefined || DIGEST.test(outputs.rootDigest), 'has outputs without a digest')
@@ -136,18 +146,18 @@ export const ended = defineCall(
   results,
 );
 
-/** `index` is that of the job. */
+/** Returns jobs that have not started to the queue. `index` is the job's `index` as the worker knows it. */
 export const handBack = defineCall('handBack', listOf(z.object({ job, index: count })), noFields);
 
 export const renew = defineCall('renew', z.object({ incarnation }), z.enum(['renewed', 'unknown', 'unreachable']));
 
-/** Answered once the assignments include every decision from before the call. */
+/** Waits until the assignments include every decision from before the call. */
 export const catchUp = defineCall('catchUp', noFields, noFields);
 
-/** From the member. An answer shows that the worker is still running. */
+/** A member's check that the worker is still running, which any answer proves. */
 export const probe = defineCall('probe', noFields, noFields);
 
-/** The cluster assigns no further jobs to this runner process. */
+/** Asks the cluster to assign no further jobs to this runner process. */
 export const stop = defineCall('stop', z.object({ incarnation }), noFields);
 
 /** Queues the worker's remaining jobs again, and removes its record and credential. The session ends after the answer. */

@@ -8,7 +8,7 @@ import { count, defineCall, type Received } from '../../platform/messages/declar
 export const FILES_PATH = '/v1/workers/files';
 /** The most tickets for one blob: several jobs of a worker may have it for different reasons. */
 export const TICKETS_MAX = 8;
-/** A request may have this many steps through a tree. */
+/** The most steps through a tree that one request may have. */
 export const STEPS_MAX = 8 * BATCH.blobs;
 /** The requests that one worker may have in progress at a member. */
 export const REQUESTS_MAX = 32;
@@ -22,7 +22,10 @@ const repository = z.object({ registry: text, path: text });
 export const uploadOwner = z.object({ job: text, kind: z.enum(['outputs', 'cache']) });
 export type UploadOwner = z.output<typeof uploadOwner>;
 
-/** Checked in one loop, because the thread of consensus does it for each file of a tree. */
+/**
+ * Returns a schema that checks a list in one plain loop, because the thread of consensus runs it for each file of a
+ * tree.
+ */
 function listOf<Item>(isItem: (item: unknown) => boolean, min: number, max: number): z.ZodType<readonly Item[]> {
   return z.custom<readonly Item[]>(
     (list) => Array.isArray(list) && list.length >= min && list.length <= max && list.every(isItem),
@@ -38,15 +41,18 @@ export const readRequest = z.object({
   steps: listOf<Step>(isStep, 0, STEPS_MAX),
   wanted: listOf<number>(Number.isInteger, 1, BATCH.blobs),
   offset: count,
-  /** These two are as in `ProvenRead`. Versions before 0.5 ignore them. */
+  /** `ahead` and `direct` are as in `ProvenRead`. Versions before 0.5 ignore them. */
   ahead: z.literal(true).optional(),
   direct: z.literal(true).optional(),
 });
 
-/** Members before 0.5 do not know this request. */
+/** Asks where the bucket has the files of a tree. Members before 0.5 do not know this request. */
 export const locateRequest = z.object({ root: held });
 
-/** With `root`, the answer has a seal if the body is that whole tree. Versions before 0.5 ignore it. */
+/**
+ * The query of an upload. With `root`, the answer has a seal if the body is that whole tree. Versions before 0.5 ignore
+ * `root`.
+ */
 export const writeQuery = uploadOwner.extend({ root: text.optional() });
 
 /** A tree that a member has checked. */
@@ -64,7 +70,7 @@ const manifest = z.object({ name: text, base64: z.string() });
 export const FILE_CALLS = [
   defineCall('ping', z.object({}), z.null()),
   defineCall('placement', z.object({}), z.custom<Placement>()),
-  /** Null: the job is no longer kept. */
+  /** The answer is null if the job is no longer kept. */
   defineCall('findOutputs', z.object({ job: text }), z.object({ rootDigest: text.nullable() }).nullable()),
   defineCall(
     'findCache',
@@ -73,7 +79,7 @@ export const FILE_CALLS = [
   ),
   defineCall('useCache', z.object({ project: text, name: contentName }), z.null()),
   defineCall('setCache', z.object({ job: text, name: contentName, digest: text, bytes: count, seal: text }), z.null()),
-  /** Null: the tree has no folder at the path. */
+  /** The answer is null if the tree has no folder at the path. */
   defineCall(
     'seal',
     uploadOwner.extend({
@@ -92,7 +98,7 @@ export const FILE_CALLS = [
   defineCall('readManifest', z.object({ blob: held }), manifest),
   defineCall('hasBlob', z.object({ blob: held }), z.boolean()),
   defineCall('hasMirror', z.object({ registry: text }), z.boolean()),
-  /** With `blob` if the reference is a digest, which an index may have listed. */
+  /** The request has `blob` if the reference is a digest, which an index may have listed. */
   defineCall('mirrorManifest', z.object({ repository, reference: text, blob: held.optional() }), manifest),
   defineCall('mirrorBlob', z.object({ repository, blob: held }), z.null()),
 ] as const;
@@ -103,14 +109,17 @@ export type FileValues = { readonly [Name in FileCall]: Received<typeof FILE_CAL
 
 export interface FileAnswer<Name extends FileCall> {
   readonly value: FileValues[Name];
-  /** For the blobs that the value names. A ticket is valid while the worker has a job for which it was needed. */
+  /**
+   * The tickets for the blobs that the value names. A ticket is valid while the worker has a job for which it was
+   * needed.
+   */
   readonly tickets?: readonly (readonly [name: string, ticket: string])[];
 }
 
 /** What a ticket allows besides reading its blob: the entries of a tree, or tickets for the parts of a manifest. */
 export type TicketKind = 'tree' | 'manifest' | 'blob';
 
-/** The rest of a ticket is opaque to a worker. */
+/** Whether a ticket is of this kind. The rest of a ticket is opaque to a worker. */
 export function isTicketFor(kind: TicketKind, ticket: string): boolean {
   return ticket.startsWith(`${kind} `);
 }

@@ -4,14 +4,17 @@ import { assert, Rejection } from '../../../src/base/errors.ts';
 import { fieldPath } from '../../../src/base/fields.ts';
 import type { Call, Notification, StreamKind } from '../../platform/messages/declarations.ts';
 
-/** @param signal aborted when the connection ends */
+/** Answers a call. `signal` is aborted when the connection ends. */
 type CallHandler<Peer, Request, Answer> = (
   request: Request,
   peer: Peer,
   signal: AbortSignal,
 ) => Answer | Promise<Answer>;
 
-/** The stream stays open when the handler returns. If it throws, the opener's stream is destroyed with that error. */
+/**
+ * Serves a stream, which stays open when the handler returns. If the handler throws, the opener's stream is destroyed
+ * with that error.
+ */
 type StreamHandler<Peer, Request> = (request: Request, stream: Duplex, peer: Peer) => void | Promise<void>;
 
 /**
@@ -28,7 +31,10 @@ export class Handlers<Peer> {
     add(this.calls, name, (value, peer, signal) => handler(checked(name, request, value), peer, signal));
   }
 
-  /** An error of the handler ends the connection, because the sender would not learn of it otherwise. */
+  /**
+   * Adds the handler of a notification. Its errors end the connection, because the sender would not learn of them
+   * otherwise.
+   */
   onNotification<Body>({ name, request }: Notification<Body>, handler: (body: Body, peer: Peer) => void): void {
     add(this.notifications, name, (value, peer) => handler(checked(name, request, value), peer));
   }
@@ -43,7 +49,10 @@ function add<Handler>(table: Map<string, Handler>, name: string, handler: Handle
   table.set(name, handler);
 }
 
-/** @throws Rejection `invalidRequest` */
+/**
+ * Returns the value of the message with this name if it matches the schema.
+ * @throws Rejection `invalidRequest`
+ */
 export function checked<Value>(name: string, schema: z.ZodType<Value>, value: unknown): Value {
   const result = schema.safeParse(value);
   if (result.success) return result.data;

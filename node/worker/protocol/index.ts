@@ -1,4 +1,4 @@
-// The messages between a worker and a member.
+// This folder defines the messages between a worker and a member.
 export { Connection, MESSAGE_BYTES_MAX, SESSION_PATH, SESSION_PROTOCOL } from './connection.ts';
 export { type AssignedJob, type AssignmentChange, type AssignmentUpdate, probe } from './core.ts';
 export {

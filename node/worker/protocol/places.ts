@@ -13,13 +13,16 @@ export const PLACE_DIGITS = 16;
 
 const PLACE = new RegExp(`^[0-9a-f]{${PLACE_DIGITS}}$`);
 
-/** Empty for a worker before version 0.5, and for a malformed header. */
+/** Returns the places of a header. There are none for a worker before version 0.5, and for a malformed header. */
 export function parsePlaces(header: unknown): readonly string[] {
   const places = typeof header === 'string' ? header.split(',') : [];
   return places.length <= PLACES_MAX && places.every((place) => PLACE.test(place)) ? places : [];
 }
 
-/** The first place is never dropped, because a worker that lacks its accepted place is refused as a copy. */
+/**
+ * Appends the current place to the list. The first place is never dropped, because a worker that lacks its accepted
+ * place is refused as a copy.
+ */
 export function withPlace(earlier: readonly string[], current: string): readonly string[] {
   if (earlier.at(-1) === current) return earlier;
   const places = [...earlier, current];

@@ -14,7 +14,10 @@ const FIXED_BYTES: Readonly<Record<number, number>> = {
   0xd2: 4,
   0xd3: 8,
 };
-/** The size of the length, and what it counts: bytes (0), items (1) or pairs (2). */
+/**
+ * For each first byte of a value with a length: the size of the length, and whether it counts bytes (0), items (1) or
+ * pairs (2).
+ */
 const COUNTED: Readonly<Record<number, readonly [lengthBytes: number, values: number]>> = {
   0xc4: [1, 0],
   0xc5: [2, 0],
@@ -27,11 +30,13 @@ const COUNTED: Readonly<Record<number, readonly [lengthBytes: number, values: nu
   0xde: [2, 2],
   0xdf: [4, 2],
 };
-/** With the type 0, msgpackr uses it for `undefined`. */
+/**
+ * The first byte of an extension with one byte of data. msgpackr encodes `undefined` as such an extension of type 0.
+ */
 const ONE_BYTE_EXTENSION = 0xd4;
 
 /**
- * Whether the bytes are one value of MessagePack without extensions. With those, a sender could make the decoder
+ * Whether the bytes are one value of MessagePack without extensions. With extensions, a sender could make the decoder
  * compile code and regular expressions, and build huge numbers.
  */
 export function isPlainPack(message: Uint8Array, valuesMax: number): boolean {
@@ -41,6 +46,7 @@ export function isPlainPack(message: Uint8Array, valuesMax: number): boolean {
   for (let read = 0; read < values; read++) {
     const first = bytes[at++];
     if (first === undefined || values > valuesMax) return false;
+    // These ranges of the first byte hold small integers, maps, arrays and strings, in this order.
     if (first < 0x80 || first >= 0xe0) continue;
     if (first < 0x90) values += 2 * (first & 0x0f);
     else if (first < 0xa0) values += first & 0x0f;
@@ -49,10 +55,12 @@ export function isPlainPack(message: Uint8Array, valuesMax: number): boolean {
     else if (FIXED_BYTES[first] !== undefined) at += FIXED_BYTES[first];
     else {
       const counted = COUNTED[first];
-      if (counted === undefined || at + counted[0] > bytes.length) return false;
-      const length = bytes.readUIntBE(at, counted[0]);
-      at += counted[0] + (counted[1] === 0 ? length : 0);
-      values += counted[1] * length;
+      if (counted === undefined) return false;
+      const [lengthBytes, valuesPerItem] = counted;
+      if (at + lengthBytes > bytes.length) return false;
+      const length = bytes.readUIntBE(at, lengthBytes);
+      at += lengthBytes + (valuesPerItem === 0 ? length : 0);
+      values += valuesPerItem * length;
     }
   }
   return at === bytes.length;

@@ -1,3 +1,4 @@
+// These are the messages for the logs of a worker's jobs, for commands in them, and for what they wait for.
 import { z } from 'zod';
 import {
   attemptKey,
@@ -9,13 +10,11 @@ import {
 } from '../../platform/messages/declarations.ts';
 import { execRequest } from '../exec/exec-here.ts';
 
-/** The messages for the logs of a worker's jobs, for commands in them, and for what they wait for. */
-
 export const LOG_CALL_LIMITS = {
   /** A worker adds no further piece to a call once it has this many bytes of output. */
   bytes: 512 * 1024,
   logs: 256,
-  /** Of all logs in the call together. */
+  /** The limit on the pieces of all logs in the call together. */
   pieces: 1024,
 } as const;
 
@@ -27,25 +26,28 @@ const sentLog = z.object({
   ...attemptKey,
   /** Where the first piece of each output begins. */
   from: logOffsets,
-  /** `ageMs`: how long ago it was written, so that the worker's clock does not matter. */
+  /** The output. `ageMs` says how long ago a piece was written, so that the worker's clock does not matter. */
   pieces: z.array(z.object({ stream, ageMs: count, data: bytes })).max(LOG_CALL_LIMITS.pieces),
   /**
-   * Readers are sent to this member as soon as it has these sizes, which no other member exceeds. Absent: the attempt
-   * has ended, and the report of its end does that.
+   * The sizes from which on readers are sent to this member. No other member has more. Absent if the attempt has ended,
+   * because the report of its end then redirects the readers.
    */
   readableAt: logOffsets.optional(),
 });
 export type SentLog = z.output<typeof sentLog>;
 
 const logReceipt = z.discriminatedUnion('kind', [
-  /** `sizes`: what the member has, and where the worker continues. `full`: outputs of which it accepts no more. */
+  /**
+   * `sizes` says what the member has, and so where the worker continues. `full` lists the outputs of which it accepts
+   * no more.
+   */
   z.object({ kind: z.literal('held'), sizes: logOffsets, full: z.array(stream) }),
-  /** It is not a current attempt of this worker. */
+  /** The log does not belong to a current attempt of this worker. */
   z.object({ kind: z.literal('stale') }),
 ]);
 export type LogReceipt = z.output<typeof logReceipt>;
 
-/** To the member, which handles one such call of a session at a time. It is safe to repeat. */
+/** Sends logs to the member, which handles one such call of a session at a time. The call is safe to repeat. */
 export const appendLogs = defineCall(
   'appendLogs',
   z
@@ -57,10 +59,10 @@ export const appendLogs = defineCall(
   z.array(logReceipt),
 );
 
-/** To the worker. The bytes are the frames of `RunnerSupervisor.openExec`. */
+/** Opens a process or a port in a job of the worker. The bytes are the frames of `RunnerSupervisor.openExec`. */
 export const exec = defineStream('exec', execRequest);
 
-/** To the worker: why an attempt cannot start yet. */
+/** Asks the worker why an attempt cannot start yet. */
 export const attemptWait = defineCall(
   'attemptWait',
   z.object(attemptKey),

@@ -11,7 +11,7 @@ import { RemoteReports, type WorkerLimits } from './remote-reports.ts';
 
 /** The parts of `Control` that concern jobs. They need neither a runner process nor a folder. */
 export interface ConnectedWorker {
-  /** The caller closes it. */
+  /** The session with a member, which the caller must close. */
   readonly session: MemberSession;
   readonly assignments: RemoteAssignments;
   readonly reports: RemoteReports;
@@ -49,9 +49,15 @@ export async function connectWorker(
   }
 }
 
-/** The third renewal of a lease's five goes to another member, which leaves time to connect. */
+/**
+ * The number of unanswered renewals after which a connection is given up. The third of a lease's five renewals then
+ * goes to another member, which leaves time to connect.
+ */
 const FAILURES_MAX = 2;
-/** The lease begins when the renewal is sent, so a late answer is still of use. */
+/**
+ * The number of intervals for which a renewal waits for its answer. The lease begins when the renewal is sent, so a
+ * late answer is still of use.
+ */
 const ANSWER_INTERVALS = 4;
 
 /**
@@ -73,6 +79,7 @@ export function remoteLease(link: Pick<MemberSession, 'connection' | 'current'>)
         if (answer !== 'unreachable') unanswered.delete(connection);
         return answer;
       } catch {
+        // `renew` must not throw, and any failure means that the lease was not renewed.
         return 'unreachable';
       }
     },

@@ -11,7 +11,7 @@ export interface JobApiRelay extends Disposable {
 }
 
 const HOST = '127.0.0.1';
-/** Further ones are closed at once, since each needs two descriptors of the worker. */
+/** The limit on connections, each of which needs two descriptors of the worker. Further ones are closed at once. */
 const CONNECTIONS_MAX = 1_000;
 const CONNECTION_HEADERS = /^(?:host|connection|keep-alive|proxy-.*|te|expect)$/;
 
@@ -64,7 +64,7 @@ function relayRequest(
   });
   upstream.once('response', (answer) => {
     response.writeHead(answer.statusCode ?? 502, passedOn(answer.headers)).flushHeaders();
-    // A failure destroys both, so the job sees that the answer is incomplete.
+    // A failure destroys both streams, so the job sees that the answer is incomplete.
     pipeline(answer, response, () => {});
   });
   response.once('close', () => upstream.destroy());

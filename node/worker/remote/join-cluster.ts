@@ -20,7 +20,7 @@ export interface JoinDependencies {
 }
 
 export interface JoinOptions extends WorkerLimits {
-  /** Null: only the stored credential can be used. */
+  /** The token of a pool, or null if only the stored credential can be used. */
   readonly poolToken: string | null;
   readonly name: string;
   readonly unreachableMs: number;
@@ -77,7 +77,10 @@ function joinAsNew(dependencies: JoinDependencies, options: JoinOptions): Promis
   return joinAs(identity, dependencies, options);
 }
 
-/** The credential is stored first, so that a crash does not use up a pool's token. */
+/**
+ * Has a credential admitted, and connects with it. The credential is stored first, so that a crash does not use up a
+ * pool's token.
+ */
 async function joinAs(identity: Identity, dependencies: JoinDependencies, options: JoinOptions): Promise<JoinedWorker> {
   const { folder, logger } = dependencies;
   const { poolToken, apiPort } = options;

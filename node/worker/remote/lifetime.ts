@@ -4,7 +4,7 @@ import { backoffMs, withJitter } from '../../../src/base/backoff.ts';
 import type { RemoteAssignments } from './remote-assignments.ts';
 import type { RemoteReports } from './remote-reports.ts';
 
-/** At its `deadline` a worker may still have jobs; in the other cases it has none. */
+/** Why a worker ends by itself. At its `deadline` it may still have jobs; in the other cases it has none. */
 export type LifetimeEnd = 'deadline' | 'drained' | 'idle' | 'maxAge';
 
 export interface LifetimeDependencies {
@@ -13,20 +13,20 @@ export interface LifetimeDependencies {
   readonly logger: Logger;
 }
 
-/** In milliseconds from now; infinite for no limit. */
+/** The limits of a worker's life, in milliseconds from now. Infinity means no limit. */
 export interface LifetimeLimits {
   readonly remainingMs: number;
   readonly maxAgeMs: number;
   readonly idleExitMs: number;
 }
 
-/** Node's timers cannot wait for a month. */
+/** The longest time for which a timer is set. Node's timers cannot wait for a month. */
 const TIMER_MS_MAX = 60 * 60_000;
 const RETRY = { minMs: 200, maxMs: 3_000 };
 
 /**
- * Decides when a worker ends by itself. One that is idle or too old first notifies the cluster, and then finishes the jobs
- * that it has, including those that were assigned in the meantime.
+ * Decides when a worker ends by itself. A worker that is idle or too old first notifies the cluster, and then finishes
+ * the jobs that it has, including those that were assigned in the meantime.
  */
 export class Lifetime implements Disposable {
   readonly #dependencies: LifetimeDependencies;
@@ -50,7 +50,7 @@ export class Lifetime implements Disposable {
     return this.#ended.promise;
   }
 
-  /** To be called when the assignments have changed. */
+  /** Checks whether the worker must end. Call it when the assignments have changed. */
   review(): void {
     clearTimeout(this.#timer);
     if (this.#disposed.signal.aborted) return;
@@ -83,7 +83,7 @@ export class Lifetime implements Disposable {
       logger.info({ err }, 'the stop of the worker is not committed yet');
       return withJitter(backoffMs(retries, RETRY), Math.random);
     };
-    // It fails only when the worker has ended for another reason.
+    // The retries fail only when the worker has ended for another reason.
     await retry(() => reports.takeNoMoreJobs(), { delayMs, signal }).catch(() => undefined);
     this.#state = { kind: 'closed', why };
     this.review();

@@ -5,7 +5,10 @@ import { writeDurably } from '../../platform/fs/files.ts';
 import type { RemoteAssignments } from './remote-assignments.ts';
 import type { WorkerConfig } from './worker-config.ts';
 
-/** quorate-worker.service does not start while the data folder has it. It is empty, so that it fits on a full disk. */
+/**
+ * The file that records a drain. quorate-worker.service does not start while the data folder has it. It is empty, so
+ * that it fits on a full disk.
+ */
 const DRAINED_FILE = 'drained';
 
 /** Keeps a drain in the data folder, because the cluster forgets a worker that leaves. Disposing waits for the disk. */

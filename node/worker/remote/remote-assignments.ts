@@ -9,16 +9,19 @@ import { type Assignments, attemptOf, type RevealedSecret } from '../control/con
 import type { AssignedJob, AssignmentUpdate } from '../protocol/core.ts';
 
 export interface AssignmentListener {
-  /** As a member's replica reports them. It is also called if only the worker's own state has changed. */
+  /**
+   * Receives the changes as a member's replica reports them. It is also called if only the worker's own state has
+   * changed.
+   */
   changed(events: readonly ChangeEvent[]): void;
-  /** The attempt has ended while the worker had no connection. It is called before `changed`. */
+  /** Called before `changed` for each attempt that has ended while the worker had no connection. */
   dropped(attempt: AttemptKey): void;
 }
 
 /** The jobs of a worker, as its members have sent them. */
 export class RemoteAssignments implements Assignments {
   readonly catchUp: () => Promise<void>;
-  /** In the order of their last change. */
+  /** The jobs by id, in the order of their last change. */
   readonly #jobs = new Map<JobId, AssignedJob>();
   readonly #successors = new Map<JobId, JobId>();
   readonly #listeners: AssignmentListener[] = [];
@@ -76,7 +79,7 @@ export class RemoteAssignments implements Assignments {
     return found.memoryRule;
   }
 
-  /** The value that was sent last. */
+  /** Returns the value of a secret that a member has sent last. */
   secret({ project, name }: Pick<Secret, 'project' | 'name'>): RevealedSecret {
     const found = [...this.#jobs.values()].findLast(
       ({ job, secrets }) => job.plan.project === project && Object.hasOwn(secrets, name),
@@ -90,7 +93,7 @@ export class RemoteAssignments implements Assignments {
     return found.token;
   }
 
-  /** Like a replica, it changes everything before it reports anything. */
+  /** Applies an update of a member. Like a replica, it changes everything before it reports anything. */
   update({ scope, changes, ...runner }: AssignmentUpdate): void {
     const known = scope === 'whole' ? this.list() : [];
     const events: Extract<ChangeEvent, { kind: 'job' }>[] = [];

@@ -8,15 +8,15 @@ import type { MemberSession } from './link/member-session.ts';
 
 /** What a worker reports to the cluster about its end. */
 export interface WorkerLimits {
-  /** The time until the worker ends its jobs. Absent: not known. */
+  /** Returns the time until the worker ends its jobs. Absent if that is not known. */
   readonly remainingMs?: (() => number) | undefined;
-  /** The attempts after which the cluster drains it. Absent: no limit. */
+  /** The number of attempts after which the cluster drains the worker. Absent if there is no limit. */
   readonly maxJobs?: number | undefined;
-  /** How long its jobs go on without a renewal. Absent: as its member is configured. */
+  /** How long the worker's jobs go on without a renewal. If absent, the member's setting applies. */
   readonly leaseMs?: number;
 }
 
-/** Repeating a registration cannot change these. */
+/** The refusals that repeating a registration cannot change. */
 const FINAL_REFUSALS: ReadonlySet<string> = new Set(['forbidden', 'tooLarge', 'invalidRequest']);
 
 /** Sends the reports of a worker to whichever member it is connected to. */
@@ -24,7 +24,7 @@ export class RemoteReports implements ReportSink {
   readonly #link: Pick<MemberSession, 'connection'>;
   readonly #limits: WorkerLimits;
   readonly #refused = Promise.withResolvers<Rejection>();
-  /** A stop or leave must not overtake a registration, which would undo it. */
+  /** The registrations in progress. A stop or leave must not overtake one, which would undo it. */
   #registering: Promise<unknown> = Promise.resolve();
   #registered: Incarnation | null = null;
   #jobs: 'wanted' | 'unwanted' = 'wanted';
@@ -62,7 +62,10 @@ export class RemoteReports implements ReportSink {
     return result;
   }
 
-  /** The cluster assigns no further jobs, also not to a later runner process. @throws Fault; it is safe to repeat */
+  /**
+   * Asks the cluster to assign no further jobs, not even to a later runner process. It is safe to repeat.
+   * @throws Fault
+   */
   async takeNoMoreJobs(): Promise<void> {
     this.#jobs = 'unwanted';
     if (this.#registered !== null) await this.stop(this.#registered);
@@ -74,19 +77,22 @@ export class RemoteReports implements ReportSink {
   }
 
   started(starts: readonly AttemptStart[]): Promise<readonly ReportResult[]> {
-    return inParts(starts, (part) => this.#call(core.started, part));
+    return sendInParts(starts, (part) => this.#call(core.started, part));
   }
 
   ended(ends: readonly EndedEvent[], ahead: 'some' | 'none'): Promise<readonly ReportResult[]> {
-    return inParts(ends, (part) => this.#call(core.ended, { ends: part, ahead }));
+    return sendInParts(ends, (part) => this.#call(core.ended, { ends: part, ahead }));
   }
 
   async handBack(jobs: readonly LiveJob[]): Promise<void> {
     const items = jobs.map(({ id, index }) => ({ job: id, index }));
-    await inParts(items, (part) => this.#call(core.handBack, part).then(() => []));
+    await sendInParts(items, (part) => this.#call(core.handBack, part).then(() => []));
   }
 
-  /** Removes the worker's record and credential. @throws Fault if the outcome is unknown */
+  /**
+   * Removes the worker's record and credential.
+   * @throws Fault if the outcome is unknown
+   */
   async leave(): Promise<void> {
     await this.#registering;
     await this.#call(core.leave, {});
@@ -97,8 +103,8 @@ export class RemoteReports implements ReportSink {
   }
 }
 
-/** Keeps the order, and halves a list until it fits into a message. */
-async function inParts<Item>(
+/** Sends a list in order, and halves it until each part fits into a message. */
+async function sendInParts<Item>(
   items: readonly Item[],
   send: (part: readonly Item[]) => Promise<readonly ReportResult[]>,
 ): Promise<readonly ReportResult[]> {
@@ -108,5 +114,5 @@ async function inParts<Item>(
     if (!(error instanceof Rejection) || error.code !== 'tooLarge' || items.length <= 1) throw error;
   }
   const half = Math.ceil(items.length / 2);
-  return [...(await inParts(items.slice(0, half), send)), ...(await inParts(items.slice(half), send))];
+  return [...(await sendInParts(items.slice(0, half), send)), ...(await sendInParts(items.slice(half), send))];
 }

@@ -18,32 +18,36 @@ type Ask = (path: string, headers: Readonly<Record<string, string>>, method?: 'P
 
 const POLL_MS = 5_000;
 const ANSWER_MS = 4_000;
-/** Azure starts its service for events at the first request. */
+/**
+ * The number of failures in a row that causes a warning. Azure starts its service for events only at the first request.
+ */
 const FAILURES_BEFORE_WARNING = 3;
 const ANSWER_BYTES_MAX = 256 * 1024;
 
 const azureEvents = z.object({ Events: z.array(z.object({ EventType: z.string(), Resources: z.array(z.string()) })) });
 
-/** Each says whether the provider has announced the end of this machine. */
+/** For each provider, a function that asks whether it has announced the end of this machine. */
 const PROVIDERS = {
   async aws(ask: Ask): Promise<boolean> {
-    const token = textOf(await ask('/latest/api/token', { 'x-aws-ec2-metadata-token-ttl-seconds': '60' }, 'PUT'));
+    const token = expectText(await ask('/latest/api/token', { 'x-aws-ec2-metadata-token-ttl-seconds': '60' }, 'PUT'));
     const answer = await ask('/latest/meta-data/spot/instance-action', { 'x-aws-ec2-metadata-token': token });
-    return answer.status !== 404 && z.object({ action: z.string() }).parse(JSON.parse(textOf(answer))).action !== '';
+    return (
+      answer.status !== 404 && z.object({ action: z.string() }).parse(JSON.parse(expectText(answer))).action !== ''
+    );
   },
   async gcp(ask: Ask): Promise<boolean> {
     const answer = await ask('/computeMetadata/v1/instance/preempted', { 'metadata-flavor': 'Google' });
-    return z.enum(['TRUE', 'FALSE']).parse(textOf(answer)) === 'TRUE';
+    return z.enum(['TRUE', 'FALSE']).parse(expectText(answer)) === 'TRUE';
   },
   async azure(ask: Ask): Promise<boolean> {
     const headers = { metadata: 'true' };
     const answer = await ask('/metadata/scheduledevents?api-version=2020-07-01', headers);
     const ends = azureEvents
-      .parse(JSON.parse(textOf(answer)))
+      .parse(JSON.parse(expectText(answer)))
       .Events.filter(({ EventType }) => EventType === 'Preempt' || EventType === 'Terminate');
     if (ends.length === 0) return false;
     // The events are those of all machines in a scale set.
-    const name = textOf(await ask('/metadata/instance/compute/name?api-version=2021-02-01&format=text', headers));
+    const name = expectText(await ask('/metadata/instance/compute/name?api-version=2021-02-01&format=text', headers));
     return ends.some(({ Resources }) => Resources.includes(name));
   },
 };
@@ -57,7 +61,7 @@ export async function awaitSpotNotice(
     pollMs = POLL_MS,
   }: { readonly logger: Logger; readonly signal: AbortSignal; readonly pollMs?: number },
 ): Promise<boolean> {
-  // A proxy would answer for its own machine.
+  // No proxy is used, because it would get the answer for its own machine.
   const service = new MemberAddress(url, { env: {} });
   const ask: Ask = async (path, headers, method) => {
     const limited = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]);
@@ -80,7 +84,7 @@ export async function awaitSpotNotice(
   }
 }
 
-function textOf({ status, text }: Answer): string {
+function expectText({ status, text }: Answer): string {
   if (status !== 200) throw new Error(`the metadata service answered with ${status}`);
   return text;
 }

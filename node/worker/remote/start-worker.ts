@@ -40,7 +40,7 @@ import { openWorkerFolder, type WorkerFolder } from './worker-folder.ts';
 /** How long an ending worker waits until it has left. */
 const LEAVE_MS = 2_000;
 
-/** `interrupted`: a signal has stopped jobs. */
+/** Why a worker has ended without an error. `interrupted` means that a signal has stopped jobs. */
 export type PlannedReason = LifetimeEnd | 'signal' | 'interrupted' | 'spotNotice' | 'removed';
 
 export interface WorkerProcessDependencies {
@@ -52,7 +52,7 @@ export interface WorkerProcessDependencies {
   readonly ready: (worker: { readonly id: NodeId; readonly runnerPid: number }) => Promise<void>;
 }
 
-interface Parts {
+interface RunningWorker {
   readonly joined: JoinedWorker;
   readonly folder: WorkerFolder;
   readonly host: RunnerHost;
@@ -128,7 +128,7 @@ export async function runWorker(
     const isOfPool = config.poolToken?.startsWith(MACHINE_TOKEN_PREFIX) === true;
     const isRemoved =
       isOfPool && end instanceof Rejection && end.code === 'unauthenticated' && assignments.count() === 0;
-    await endAfter(parts, end);
+    await endAfterError(parts, end);
     if (isRemoved) return 'removed';
     throw end;
   }
@@ -140,7 +140,7 @@ export async function runWorker(
 }
 
 async function openJobs(
-  parts: Pick<Parts, 'joined' | 'logger'> & { shutdown: AsyncDisposableStack; onFatal: (error: Error) => void },
+  parts: Pick<RunningWorker, 'joined' | 'logger'> & { shutdown: AsyncDisposableStack; onFatal: (error: Error) => void },
   config: WorkerConfig,
   api: JobApi,
 ): Promise<RunnerHost> {
@@ -251,19 +251,22 @@ function spotNotices({ spot }: WorkerConfig, logger: Logger, shutdown: AsyncDisp
   return [awaitSpotNotice(spot, { logger, signal }).then(() => 'spotNotice')];
 }
 
-async function canKeepJobs({ host, logger }: Parts): Promise<boolean> {
+async function canKeepJobs({ host, logger }: RunningWorker): Promise<boolean> {
   const reason = await whyJobsCannotStay(host);
   if (reason !== null) logger.info({ reason }, 'the jobs cannot outlive the worker');
   return reason === null;
 }
 
-async function endAsPlanned(parts: Parts): Promise<void> {
+async function endAsPlanned(parts: RunningWorker): Promise<void> {
   await parts.host.endJobs();
   await leave(parts);
 }
 
-/** The credential is kept unless it has ended: the next start finds out whether it is still valid. */
-async function leave({ joined, folder, logger }: Parts): Promise<void> {
+/**
+ * Leaves the cluster, and forgets the credential if that succeeds. Otherwise the credential is kept, and the next start
+ * finds out whether it is still valid.
+ */
+async function leave({ joined, folder, logger }: RunningWorker): Promise<void> {
   const leaving = joined.reports.leave().then(() => 'left');
   const outcome = await withTimeout(leaving, LEAVE_MS).catch((error: unknown) => error);
   joined.session.close();
@@ -274,8 +277,8 @@ async function leave({ joined, folder, logger }: Parts): Promise<void> {
   logger.warn({ reason }, 'the worker could not leave the cluster, which will declare it lost');
 }
 
-/** Jobs that cannot be reported must not go on, because they may soon run elsewhere. */
-async function endAfter(parts: Parts, error: Error): Promise<void> {
+/** Ends the worker after an error. Jobs that cannot be reported must not go on, because they may soon run elsewhere. */
+async function endAfterError(parts: RunningWorker, error: Error): Promise<void> {
   const { joined, host, folder } = parts;
   const isUnusable = error instanceof Rejection && (error.code === 'unauthenticated' || error.code === 'conflict');
   if (joined.session.current === null) await host.stop('killJobs');

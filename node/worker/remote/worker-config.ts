@@ -6,7 +6,7 @@ import type { SpotSource } from './spot-notice.ts';
 export interface WorkerConfig extends AddressOptions, WorkerDiskConfig {
   /** The data folder is new, and is removed at the end. */
   readonly hasTemporaryData?: true;
-  /** Null: only the credential in the data folder can be used. */
+  /** The token of a pool, or null if only the credential in the data folder can be used. */
   readonly poolToken: string | null;
   /** The file from which that token was read, which no job may read. */
   readonly keyFiles: readonly string[];

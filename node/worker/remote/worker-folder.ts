@@ -12,20 +12,23 @@ import { lockFolder } from '../../platform/fs/lock-folder.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { PLACE_DIGITS } from '../protocol/places.ts';
 
-/** Readable by its owner only. */
+/** The file with the worker's credential, which only its owner can read. */
 const WORKER_FILE = 'worker.json';
-/** A node's folder has it. Jobs of a worker must not get near a cluster key. */
+/**
+ * A file that marks the data folder of a node. A worker refuses such a folder, because its jobs must not get near a
+ * cluster key.
+ */
 const NODE_KEY_FILE = 'node.key';
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 
 const storedWorker = z.object({
-  /** The worker's own. */
+  /** The worker's own credential. */
   token: z.string().refine((token) => parseWorkerCredential(token) !== null),
-  /** The SHA-256 of the pool's token with which it was admitted; null until that is confirmed. */
+  /** The SHA-256 of the pool's token with which the worker was admitted, or null until the admission is confirmed. */
   admittedWith: z.string().nullable(),
-  /** The port at which its jobs reach the API. */
+  /** The port at which the worker's jobs reach the API. */
   apiPort: z.int().min(0).max(65_535),
-  /** As in `PLACES_HEADER`. Versions before 0.5 store none. */
+  /** The worker's places, as in `PLACES_HEADER`. Versions before 0.5 store none. */
   places: z.array(z.string()).readonly().default([]),
 });
 
@@ -35,14 +38,17 @@ export type StoredWorker = z.output<typeof storedWorker>;
 export interface WorkerFolder extends AsyncDisposable {
   /** What an earlier process has stored. */
   readonly found: StoredWorker | null;
-  /** Where this process runs. */
+  /** The place in which this process runs: a hash of the folder and the machine's boot. */
   readonly place: string;
   store(worker: StoredWorker): Promise<void>;
-  /** The next start is a new worker. */
+  /** Removes the stored credential, so that the next start is a new worker. */
   forget(): Promise<void>;
 }
 
-/** @throws Rejection `conflict`; Fault `corrupt`, `diskFull`, `diskFailed` */
+/**
+ * Locks the data folder of a worker, and reads what an earlier process has stored.
+ * @throws Rejection `conflict`; Fault `corrupt`, `diskFull`, `diskFailed`
+ */
 export async function openWorkerFolder(path: string): Promise<WorkerFolder> {
   const file = join(path, WORKER_FILE);
   const fail = (error: unknown): never => {
@@ -66,14 +72,20 @@ export async function openWorkerFolder(path: string): Promise<WorkerFolder> {
   }
 }
 
-/** A rename keeps the place. On a system without an id for its boot, the name of the machine stands in. */
+/**
+ * Returns the place of a folder, which a rename does not change. On a system without an id for its boot, the name of
+ * the machine stands in.
+ */
 async function placeOf(path: string): Promise<string> {
   const boot = await readFile(BOOT_ID, 'latin1').catch(hostname);
   const { dev, ino } = await stat(path, { bigint: true });
   return createHash('sha256').update(`${boot} ${dev} ${ino}`).digest('hex').slice(0, PLACE_DIGITS);
 }
 
-/** Null for a new worker. It needs no lock. @throws Fault `corrupt`; a system error */
+/**
+ * Reads what a worker has stored, without locking the folder. Returns null for a new worker.
+ * @throws Fault `corrupt`; a system error
+ */
 export async function readStoredWorker(path: string): Promise<StoredWorker | null> {
   const file = join(path, WORKER_FILE);
   return storedIn(file, await readIfPresent(file));
@@ -83,7 +95,7 @@ function storedIn(file: string, bytes: Buffer | null): StoredWorker | null {
   try {
     return bytes === null ? null : storedWorker.parse(parseWithChecksum(bytes.toString()));
   } catch {
-    // The cause may quote the credential.
+    // The cause is left out, because it may quote the credential.
     throw new Fault('corrupt', `${file} cannot be read; remove it to start as a new worker`);
   }
 }

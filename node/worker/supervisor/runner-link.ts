@@ -66,7 +66,8 @@ export function openLink(path: string, { timeoutMs }: { readonly timeoutMs: numb
   /** Messages sent in the same turn of the event loop are combined into one write. */
   function send(message: ToRunner): void {
     if (!socket.writable) return;
-    if (unsent.push(encodeFrame(message)) === 1) setImmediate(flush);
+    unsent.push(encodeFrame(message));
+    if (unsent.length === 1) setImmediate(flush);
   }
 
   function flush(): void {
@@ -134,6 +135,7 @@ export function openLink(path: string, { timeoutMs }: { readonly timeoutMs: numb
       socket.destroy();
     }
   });
+  // An error is followed by `close`, which reports it.
   socket.on('error', () => {});
   socket.on('close', () => fail({ kind: 'unreachable' }));
   return promise;

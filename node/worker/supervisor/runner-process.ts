@@ -110,12 +110,12 @@ const PROGRAM = fileURLToPath(new URL('../../runner/main.ts', import.meta.url));
 const NODE_FLAGS = ['--disable-sigusr1', '--max-semi-space-size=1', '--disable-warning=ExperimentalWarning'];
 const LOG_BYTES_MAX = 8 * 1024 * 1024;
 const LOG_TAIL_BYTES = 2_000;
-/** A killed process ends immediately, unless it waits for a disk. */
+/** How long a killed process may take to exit. It ends immediately, unless it waits for a disk. */
 const DEATH_MS = 10_000;
 const DEATH_POLL_MS = 5;
 
 export interface SpawnedRunner {
-  /** Null while it runs. */
+  /** Returns the exit code, null while the process runs, or -1 if it could not start or was ended by a signal. */
   exitCode(): number | null;
 }
 
@@ -138,13 +138,21 @@ export function spawnRunner(layout: RunnerLayout, options: Partial<RunnerOptions
     let failed = false;
     child.on('error', () => (failed = true));
     child.unref();
-    return { exitCode: () => (failed ? -1 : (child.exitCode ?? (child.signalCode === null ? null : -1))) };
+    return {
+      exitCode() {
+        if (failed) return -1;
+        return child.exitCode ?? (child.signalCode === null ? null : -1);
+      },
+    };
   } finally {
     closeSync(log);
   }
 }
 
-/** Kills a runner process. The next runner process kills its jobs. @throws Fault `runnerUnavailable` */
+/**
+ * Kills a runner process. The next runner process kills its jobs.
+ * @throws Fault `runnerUnavailable`
+ */
 export async function killProcess(identity: ProcessIdentity): Promise<void> {
   if (isAlive(identity)) process.kill(identity.pid, 'SIGKILL');
   if (!(await waitForDeath(identity, DEATH_MS))) {
@@ -152,7 +160,7 @@ export async function killProcess(identity: ProcessIdentity): Promise<void> {
   }
 }
 
-/** @returns whether it died within the time */
+/** Waits for a process to exit, and returns whether it did so within the time. */
 export async function waitForDeath(identity: ProcessIdentity, ms: number): Promise<boolean> {
   for (const deadline = performance.now() + ms; isAlive(identity); await sleep(DEATH_POLL_MS)) {
     if (performance.now() > deadline) return false;
@@ -172,6 +180,7 @@ export function readLogTail(layout: RunnerLayout): string {
       closeSync(file);
     }
   } catch {
+    // The log only adds detail to the message about another failure.
     return '';
   }
 }

@@ -10,7 +10,7 @@ export interface SupervisorMetrics {
   lostRunner(): void;
 }
 
-/** Repeated events are counted once. */
+/** Creates the metrics of a supervisor, which count repeated events once. */
 export function createSupervisorMetrics(registry: Registry | null): SupervisorMetrics {
   const registers = registry === null ? [] : [registry];
   const requestedAt = new Map<string, number>();

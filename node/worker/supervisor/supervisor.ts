@@ -88,7 +88,7 @@ class Supervisor implements RunnerSupervisor {
   #replacing: Incarnation | null = null;
   #lease: { readonly ms: number | null; readonly at: number } | null = null;
   /** The last connected runner process, until it is reported as gone. */
-  #known: RunnerFile | null = null;
+  #runnerFile: RunnerFile | null = null;
   #link: RunnerLink | null = null;
   #state: State = { kind: 'idle' };
 
@@ -117,7 +117,7 @@ class Supervisor implements RunnerSupervisor {
   }
 
   start(assignment: Assignment, after?: AttemptKey): void {
-    if (this.#known === null) {
+    if (this.#runnerFile === null) {
       if (this.#state.kind !== 'connecting') throw new Fault('runnerUnavailable', 'no runner process is connected');
       const { job, attempt } = assignment;
       this.#logger.warn({ job, attempt }, 'an assignment for a runner process that is gone was dropped');
@@ -130,7 +130,7 @@ class Supervisor implements RunnerSupervisor {
     this.#live.add(name);
     this.#withdrawals.delete(name);
     this.#starts.set(name, message);
-    // A runner process that was asked to exit would start it and end it as lost. The next one gets it.
+    // A runner process that was asked to exit would start the attempt and end it as lost, so the next process gets it.
     if (this.#replacing === null) this.#link?.send(message);
   }
 
@@ -166,7 +166,7 @@ class Supervisor implements RunnerSupervisor {
   }
 
   openExec(request: Omit<ExecRequest, 'kind'> | Omit<PortRequest, 'kind'>): Duplex {
-    if (this.#link === null || this.#known === null)
+    if (this.#link === null || this.#runnerFile === null)
       throw new Fault('runnerUnavailable', 'the runner process of the machine is restarting');
     if (!levelHas(levelOfRunner(this.#link), 'runnerExec')) {
       const why = 'the job was started by an earlier version of quorate, which cannot start a command in it';
@@ -176,7 +176,7 @@ class Supervisor implements RunnerSupervisor {
       const why = 'the job was started by an earlier version of quorate, which cannot connect to its ports';
       throw new Rejection('notSupported', why);
     }
-    const connection = connect(this.#known.socket);
+    const connection = connect(this.#runnerFile.socket);
     connection.write(encodeFrame({ kind: 'exec', ...request } satisfies ExecRequest | PortRequest));
     return connection;
   }
@@ -192,6 +192,7 @@ class Supervisor implements RunnerSupervisor {
   async close(mode: 'keep' | 'killJobs'): Promise<void> {
     const before = this.#state;
     this.#state = { kind: 'closed' };
+    // A failure of the connection is reported to those who asked for it.
     if (before.kind === 'connecting') await before.connection.catch(() => {});
     if (mode === 'killJobs') await this.#endProcess();
     await this.#link?.close();
@@ -229,15 +230,15 @@ class Supervisor implements RunnerSupervisor {
       await link.close();
       throw disconnected();
     }
-    const isSame = this.#known?.incarnation === file.incarnation;
+    const isSame = this.#runnerFile?.incarnation === file.incarnation;
     if (!isSame) this.#reportGone();
-    this.#known = file;
+    this.#runnerFile = file;
     this.#link = link;
     for (const key of link.welcome.held) this.#live.add(attemptName(key));
-    this.#repeat(link);
+    this.#resendUnconfirmed(link);
     // Events are delivered after the callers that wait for the connection have continued.
     setImmediate(() => {
-      // It may be another process under the same incarnation.
+      // The runner may be another process under the same incarnation, with other abilities.
       if (isSame) this.#emit({ kind: 'offers', ...offeredBy(link.welcome) });
       let pauseMs = 0;
       link.listen({
@@ -248,7 +249,7 @@ class Supervisor implements RunnerSupervisor {
           pauseMs = AFTER_TERM_MS;
           this.#emit({ kind: 'terminated', incarnation: file.incarnation });
         },
-        closed: (why) => this.#closed(link, why, pauseMs),
+        closed: (why) => this.#onClosed(link, why, pauseMs),
       });
       this.#replaceOlder();
     });
@@ -257,7 +258,7 @@ class Supervisor implements RunnerSupervisor {
   }
 
   /** Repeats messages that may have been lost with the previous connection. */
-  #repeat(link: RunnerLink): void {
+  #resendUnconfirmed(link: RunnerLink): void {
     if (this.#lease !== null) {
       const { ms, at } = this.#lease;
       link.send(renewal(ms === null ? null : Math.max(0, ms - (performance.now() - at))));
@@ -283,7 +284,7 @@ class Supervisor implements RunnerSupervisor {
     this.#replaceOlder();
   }
 
-  /** It no longer holds if the attempt was started without a predecessor meanwhile. */
+  /** Passes on a confirmed withdrawal, unless the attempt was started without a predecessor meanwhile. */
   #onWithdrawn(key: AttemptKey): void {
     const name = attemptName(key);
     if (!this.#withdrawals.delete(name) && this.#starts.get(name)?.after === undefined) return;
@@ -298,17 +299,17 @@ class Supervisor implements RunnerSupervisor {
    */
   #replaceOlder(): void {
     const link = this.#link;
-    if (link === null || this.#known === null || this.#replacing !== null || this.#state.kind === 'closed') return;
+    if (link === null || this.#runnerFile === null || this.#replacing !== null || this.#state.kind === 'closed') return;
     if (this.#live.size > 0 || levelOfRunner(link) >= LATEST_LEVEL) return;
-    const { pid, incarnation } = this.#known;
+    const { pid, incarnation } = this.#runnerFile;
     this.#logger.info({ pid }, 'replacing the runner process of an older version, which runs no job');
     this.#replacing = incarnation;
     link.send({ kind: 'shutdown' });
-    // If it does not exit, the next connection finds it again, and it continues to run jobs.
+    // If the process does not exit, the next connection finds it again, and it continues to run jobs.
     setTimeout(() => this.#link === link && void link.close(), this.#options.answerMs).unref();
   }
 
-  #closed(link: RunnerLink, why: 'broken' | 'replaced', pauseMs: number): void {
+  #onClosed(link: RunnerLink, why: 'broken' | 'replaced', pauseMs: number): void {
     if (this.#link !== link || this.#state.kind === 'closed') return;
     this.#link = null;
     this.#state = { kind: 'idle' };
@@ -324,7 +325,7 @@ class Supervisor implements RunnerSupervisor {
         return;
       } catch (err) {
         this.#logger.error({ err }, 'cannot connect to a runner process; trying again');
-        // Its jobs must not wait for a replacement that does not start.
+        // The jobs of the old process must not wait for a replacement that does not start.
         if (this.#replacing !== null) {
           this.#replacing = null;
           this.#reportGone();
@@ -335,9 +336,9 @@ class Supervisor implements RunnerSupervisor {
   }
 
   #reportGone(): void {
-    if (this.#known === null) return;
-    const { incarnation, pid } = this.#known;
-    this.#known = null;
+    if (this.#runnerFile === null) return;
+    const { incarnation, pid } = this.#runnerFile;
+    this.#runnerFile = null;
     this.#starts.clear();
     this.#withdrawals.clear();
     this.#stops.clear();
@@ -350,7 +351,7 @@ class Supervisor implements RunnerSupervisor {
   async #endProcess(): Promise<void> {
     const { root, answerMs, runner } = this.#options;
     const layout = runnerLayout(root);
-    const file = this.#known ?? readRunnerFile(layout.lockFile);
+    const file = this.#runnerFile ?? readRunnerFile(layout.lockFile);
     if (file === null || !isAlive(file)) return;
     if (this.#link !== null) this.#link.send({ kind: 'shutdown' });
     else process.kill(file.pid, 'SIGTERM');

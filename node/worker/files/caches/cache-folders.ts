@@ -15,15 +15,18 @@ export interface CacheFoldersDependencies {
   /** Also removes folders that are read-only or belong to a user of an image. */
   readonly removeFolder: (path: string) => Promise<void>;
   readonly logger: Logger;
-  /** As `THIS_BOOT`. */
+  /** The id of the machine's current boot, as in `THIS_BOOT`. */
   readonly boot: string | undefined;
 }
 
-/** A folder belongs to one version of a stored cache, so that replacing or removing that reaches all machines. */
+/**
+ * Identifies the cache to which a folder belongs. A folder belongs to one version of a stored cache, so that replacing
+ * or removing that version takes effect on all machines.
+ */
 export interface CacheIdentity extends Pick<ContentName, 'project' | 'name' | 'changedAt'> {
   /**
-   * Only jobs that are isolated in the same way share a folder. Unlike a copy, it can hold a setuid program, or a link to
-   * an input of other projects, which the root of an image could change.
+   * Only jobs that are isolated in the same way share a folder. Unlike a fresh copy, a kept folder can hold a setuid
+   * program, or a link to an input of other projects, which the root of an image could change.
    */
   readonly spec: Pick<JobSpec, 'isolation' | 'image'>;
   /** These fields decide what the folder has in common with the stored cache. */
@@ -32,35 +35,36 @@ export interface CacheIdentity extends Pick<ContentName, 'project' | 'name' | 'c
 
 /** What is known about the files of a folder that is to be kept. */
 export interface FolderContents {
-  /** The sizes of its files. */
+  /** The sum of the sizes of the folder's files. */
   readonly bytes: number;
-  /** Absent: it is measured later. */
+  /** The space that the folder occupies on the disk. If absent, it is measured later. */
   readonly diskBytes?: number;
-  /** As `fingerprintOf`. Absent for a resident cache, whose folder may differ from the stored one. */
+  /** The result of `fingerprintOf`. Absent for a resident cache, whose folder may differ from the stored tree. */
   readonly fingerprint?: string;
 }
 
 interface Folder {
   readonly name: string;
-  /** Hashes. */
+  /** The hash of the project's name. */
   readonly project: string;
+  /** The hash of the cache's identity, without its version. */
   readonly cache: string;
   readonly version: number;
-  /** The sizes of its files. */
+  /** The sum of the sizes of the folder's files. */
   readonly bytes: number;
   readonly usedAt: number;
   readonly fingerprint: string;
   /** The start of the id of the boot in which the folder was kept. Versions before 0.5 record none. */
   readonly boot: string | undefined;
-  /** Null: it has not been measured yet. */
+  /** The space that the folder occupies on the disk, or null if it has not been measured yet. */
   diskBytes: number | null;
 }
 
 export const TRIM_EVERY_MS = 60_000;
 const MACHINE_SHARE = { part: 0.1, bytes: LIMITS.machineCacheBytes };
-/** The name of a folder has all that a restarted node must know. Anything else is to be removed. */
+/** The name of a kept folder, which holds all that a restarted node must know. Entries with other names are removed. */
 const FOLDER_NAME = /^(\w+)-(\w+)-(\d+)-(\d+)-(\d+)\.([\da-f-]+)(?:_(\w+))?$/;
-/** A name has at most 255 bytes, which leaves no room for the whole id of a boot. */
+/** How many digits of a boot's id a folder name holds. A name has at most 255 bytes, too few for the whole id. */
 const BOOT_DIGITS = 8;
 
 /**
@@ -82,17 +86,24 @@ export class CacheFolders {
     this.#boot = dependencies.boot?.slice(0, BOOT_DIGITS);
   }
 
-  /** @param root on the file system of the jobs' folders @throws a system error */
+  /**
+   * Finds the folders that earlier runs have kept.
+   * @param root a folder on the same file system as the jobs' folders
+   * @throws a system error
+   */
   static async open(dependencies: CacheFoldersDependencies, root: string): Promise<CacheFolders> {
     const caches = new CacheFolders(dependencies, root);
     await mkdir(root, { recursive: true, mode: 0o700 });
     for (const name of await readdir(root)) caches.#add(name);
-    // Nothing flushes their files, so a machine that has lost its power may have only parts of them.
+    // The files of kept folders are never synced, so they may be incomplete after a loss of power.
     for (const folder of caches.#folders) if (caches.#isOfAnotherBoot(folder)) await caches.#discard(folder);
     return caches;
   }
 
-  /** Moves the largest folder of a cache to a path. @returns its fingerprint, or null if there is none */
+  /**
+   * Moves the largest folder of a cache to a path.
+   * @returns the folder's fingerprint, or null if there is no folder
+   */
   async take(identity: CacheIdentity, path: string): Promise<string | null> {
     const wanted = hashOf(identity);
     for (const folder of this.#folders)
@@ -104,12 +115,16 @@ export class CacheFolders {
       await rename(join(this.#root, largest.name), path);
       return largest.fingerprint;
     } catch {
+      // A folder that cannot be moved is given up, and the caller fetches the cache instead.
       this.#unwanted.add(largest.name);
       return null;
     }
   }
 
-  /** Takes a folder away from a job that has ended. Only the latest version of a cache stays. @throws a system error */
+  /**
+   * Moves a folder here from a job that has ended. Only the latest version of a cache stays.
+   * @throws a system error
+   */
   async keep(identity: CacheIdentity, contents: FolderContents, path: string): Promise<void> {
     const { bytes, diskBytes = null, fingerprint = randomUUID() } = contents;
     const wanted = hashOf(identity);
@@ -131,14 +146,17 @@ export class CacheFolders {
     return this.#trimming;
   }
 
-  /** The time alone misses a wrong clock, and a volume that has moved to a machine that has run for longer. */
+  /**
+   * Whether a folder was kept before the machine's last boot. The time alone would miss a wrong clock, and a volume
+   * that has moved to a machine that has run for longer.
+   */
   #isOfAnotherBoot({ boot = this.#boot, usedAt }: Folder): boolean {
     return boot !== this.#boot || usedAt < Date.now() - uptime() * 1000;
   }
 
   async #trim(now: number): Promise<void> {
     if (this.#folders.size + this.#unwanted.size === 0) return;
-    // Jobs add folders meanwhile, which must not keep this from ending.
+    // The loop runs over a copy, because the folders that jobs add meanwhile must not keep it from ending.
     for (const folder of Array.from(this.#folders)) {
       if (now - folder.usedAt > LIMITS.residentCacheTtlMs) await this.#discard(folder);
       else folder.diskBytes ??= await diskUsage(join(this.#root, folder.name), Infinity);
@@ -155,7 +173,7 @@ export class CacheFolders {
     }
   }
 
-  /** The project that has most loses its least recently used folder, until the rest is within the limit. */
+  /** Discards the least recently used folder of the largest project, until the rest is within the limit. */
   async #shrink(measure: (folders: readonly Folder[]) => number, limit: number): Promise<void> {
     while (measure([...this.#folders]) > limit) {
       const projects = [...Map.groupBy(this.#folders, ({ project }) => project).values()];
@@ -166,7 +184,10 @@ export class CacheFolders {
     }
   }
 
-  /** It is renamed first, so that a restart does not take a half-removed folder for a cache. */
+  /**
+   * Marks a folder for removal. It is renamed first, so that a restart does not mistake a half-removed folder for a
+   * cache.
+   */
   async #discard(folder: Folder): Promise<void> {
     if (!this.#folders.delete(folder)) return;
     const name = `.${folder.name}`;

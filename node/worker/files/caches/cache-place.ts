@@ -1,4 +1,4 @@
-// The place of a cache in the work folder of a job.
+// These functions handle the location of a cache in the work folder of a job.
 import type { Stats } from 'node:fs';
 import { lstat, mkdir, realpath, rename } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,19 +11,26 @@ export function folderOf({ work, cache }: CacheOfJob): string {
   return join(work, ...namesOfPath(cache.path));
 }
 
-/** Null if the job has left no folder there, or if its path leads through a symbolic link. */
+/**
+ * Returns the status of a cache's folder, or null if the job has left none or its path leads through a symbolic link.
+ */
 export async function statFolder({ work, cache }: CacheOfJob): Promise<Stats | null> {
   let path = work;
   let stats: Stats | null = null;
   for (const name of namesOfPath(cache.path)) {
     path = join(path, name);
+    // A path that cannot be examined counts as missing.
     stats = await lstat(path).catch(() => null);
     if (stats?.isDirectory() !== true) return null;
   }
   return stats;
 }
 
-/** The inputs may contain symbolic links, through which nothing may be written. @throws Rejection; a system error */
+/**
+ * Moves a folder to the cache's path in the work folder. The inputs may contain symbolic links, through which nothing
+ * may be written.
+ * @throws Rejection `conflict` if something is in the way; a system error
+ */
 export async function moveInto({ work, cache: { path } }: CacheOfJob, folder: string): Promise<void> {
   const parents = [...namesOfPath(path)];
   const last = parents.pop() ?? '';
@@ -39,7 +46,10 @@ export async function moveInto({ work, cache: { path } }: CacheOfJob, folder: st
   });
 }
 
-/** Whether any output of the job needs the folder of the cache. @throws as `findOutputs` */
+/**
+ * Whether any output of the job needs the folder of the cache.
+ * @throws as `findOutputs`
+ */
 export async function hasOutputs({ job, work, cache }: CacheOfJob): Promise<boolean> {
   const root = await realpath(work);
   const prefix = join(root, ...namesOfPath(cache.path), '/');

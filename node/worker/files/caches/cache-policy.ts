@@ -13,7 +13,7 @@ export interface CachePolicyDependencies {
 
 /** A cache of a job whose attempt has ended. */
 export interface EndedCache extends CacheOfJob {
-  /** After a lost attempt, its processes may still run, or the machine may have lost what they wrote. */
+  /** The attempt's outcome. After `lost`, its processes may still run, or the machine may have lost what they wrote. */
   readonly outcome: AttemptEnd['outcome'];
   /** Whether the spec asks to store the cache after this outcome. */
   readonly isToStore: boolean;
@@ -21,7 +21,10 @@ export interface EndedCache extends CacheOfJob {
   readonly isPrivate: (folder: Stats) => boolean;
 }
 
-/** Moves the folder of a cache from its job to the machine. @throws Fault; Rejection; a system error */
+/**
+ * Moves the folder of a cache from its job to the machine.
+ * @throws Fault; Rejection; a system error
+ */
 export type KeepFolder = () => Promise<void>;
 
 /** Decides which folders of caches a machine passes from job to job, and when they are stored. */
@@ -31,7 +34,11 @@ export interface CachePolicy {
    * @param staging an unused path on the same file system, which the caller removes
    */
   restore(used: CacheOfJob, found: ContentName, staging: string, signal: AbortSignal): Promise<void>;
-  /** @returns what remains to be done once all caches of the job are stored, because one may contain another */
+  /**
+   * Stores a cache if that is due.
+   * @returns the step that keeps the folder, which must wait until all caches of the job are stored, because one may
+   * contain another
+   */
   store(ended: EndedCache): Promise<KeepFolder | null>;
 }
 

@@ -41,7 +41,9 @@ const BLOCK_BYTES = 512;
  */
 export class ExactCaches implements CachePolicy {
   readonly #dependencies: CachePolicyDependencies;
-  /** What running jobs have got, by `lentKey`. The folder of a job that is missing here counts as changed. */
+  /**
+   * The copies that running jobs were given, by `lentKey`. The folder of a job that is missing here counts as changed.
+   */
   readonly #lent = new LRUCache<string, Copy>({
     maxSize: LIMITS.treeEntries,
     sizeCalculation: ({ listing }) => Math.max(1, listing.size),
@@ -52,7 +54,7 @@ export class ExactCaches implements CachePolicy {
   }
 
   async restore(used: CacheOfJob, found: ContentName, staging: string, signal: AbortSignal): Promise<void> {
-    const listing = (await this.#take(used, found, staging)) ?? (await this.#fetch(used, found, staging, signal));
+    const listing = (await this.#reuseKept(used, found, staging)) ?? (await this.#fetch(used, found, staging, signal));
     await untilChangesShow(listing, () => {
       chmodSync(staging, FOLDER_MODE);
       return lstatSync(staging).ctimeMs;
@@ -79,8 +81,10 @@ export class ExactCaches implements CachePolicy {
     return listing !== null && mayStay ? () => this.#keepStored(ended, digest, listing) : null;
   }
 
-  /** @returns null if the machine has no intact folder of the cache */
-  async #take(used: CacheOfJob, found: ContentName, folder: string): Promise<Listing | null> {
+  /**
+   * Moves a kept folder of the cache to `folder`, and returns its listing, or null if the machine has no intact one.
+   */
+  async #reuseKept(used: CacheOfJob, found: ContentName, folder: string): Promise<Listing | null> {
     const fingerprint = await this.#dependencies.folders.take(identityOf(used, found), folder);
     if (fingerprint === null) return null;
     // A plain process may have left a daemon that still writes to the folder.
@@ -99,10 +103,14 @@ export class ExactCaches implements CachePolicy {
   async #isUnchanged(used: CacheOfJob, lent: Copy, listing: Listing): Promise<boolean> {
     const touched = findTouched(lent.listing, listing);
     if (touched === null) return false;
+    // A folder that cannot be compared counts as changed.
     return await this.#dependencies.stored.hasSameContents(lent.of.digest, folderOf(used), touched).catch(() => false);
   }
 
-  /** @param earlier the listing from before the folder was stored */
+  /**
+   * Keeps a folder that was just stored, if it still equals the stored tree.
+   * @param earlier the listing from before the folder was stored
+   */
   async #keepStored(used: CacheOfJob, digest: string, earlier: Listing): Promise<void> {
     const { stored } = this.#dependencies;
     const folder = folderOf(used);
@@ -112,7 +120,7 @@ export class ExactCaches implements CachePolicy {
     // Storing touches only the large files, which it links to their blobs.
     const touched = findTouched(earlier, listing);
     if (touched === null || !touched.every((path) => (listing.get(path)?.nlink ?? 0) > 1)) return;
-    // Storing also makes links relative that lead into the work folder.
+    // Storing also turns absolute links into the work folder into relative ones, so these are compared too.
     if (!(await stored.hasSameContents(digest, folder, await findAbsoluteLinks(folder, listing)))) return;
     await this.#keep(used, { of: current, listing }, used.cache.keepTimes === true ? ownAttributes : treeAttributes);
   }
@@ -146,11 +154,15 @@ async function inspect(ended: EndedCache): Promise<{ readonly listing: Listing |
   const isMovable = isPrivate(owner) && isPrivate(top) && [0, top.uid].includes(process.getuid?.() ?? 0);
   if (!isMovable && !(isToStore && cache.keepTimes === true)) return { listing: null, mayStay: false };
   const guard = isPrivate(owner) ? undefined : new UserOutputs({ work, outputs: null });
+  // A folder that cannot be listed does not stay, but can still be stored without its times.
   const listing = await listFolder(folderOf(ended), guard).catch(() => null);
   return { listing, mayStay: listing !== null && isMovable && isWorthKeeping(listing, owner) };
 }
 
-/** @param owner the work folder, which belongs to the user of the job */
+/**
+ * Whether a folder is within the limits, and has only owners that a fresh copy could have.
+ * @param owner the status of the work folder, which belongs to the user of the job
+ */
 function isWorthKeeping(listing: Listing, owner: Stats): boolean {
   const users = [owner.uid, process.getuid?.()];
   const groups = [owner.gid, process.getgid?.()];

@@ -1,4 +1,4 @@
-// Finds out whether the folder of a cache has changed, without reading its files.
+// These functions find out whether the folder of a cache has changed, without reading its files.
 import { createHash } from 'node:crypto';
 import { closeSync, constants, lstatSync, openSync, readdirSync, type Stats } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -9,15 +9,18 @@ import { pathOf, type UserOutputs } from '../../../blobs/job-files.ts';
 /** The entries below a folder by their relative paths, each folder before its contents. */
 export type Listing = ReadonlyMap<string, Stats>;
 
-/** Synchronous calls are many times faster than others, so they only yield to the event loop after this many entries. */
+/**
+ * The number of entries after which a loop yields to the event loop. The loops use synchronous calls, which are many
+ * times faster than asynchronous ones.
+ */
 export const ENTRIES_PER_TURN = 256;
 const OPEN_FOLDER = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 const CLOCK_POLL_MS = 2;
-/** No file system has a coarser clock. */
+/** The tick of the coarsest clock that any file system has. */
 const CLOCK_TICK_MAX_MS = 2_000;
 
 /**
- * Does not follow symbolic links.
+ * Lists all entries below a folder, without following symbolic links.
  * @param guard is needed if processes of another user can still replace folders by links
  * @throws Rejection `tooLarge`, `invalidTree`; a system error
  */
@@ -46,9 +49,9 @@ export async function listFolder(root: string, guard?: Pick<UserOutputs, 'expect
 }
 
 /**
- * Compares two listings of a folder. A process can set every time of a file except that of its last change, so a file is
- * unchanged if it has kept that. Otherwise only its contents can show it, since it may just have a new owner or link.
- * The times of folders do not count, because they change whenever a tool writes a temporary file.
+ * Compares two listings of a folder. A process can set every time of a file except its ctime, so a file with the same
+ * ctime is unchanged. For a file with another ctime only the contents can tell, since it may just have a new owner or
+ * link. The times of folders do not count, because they change whenever a tool writes a temporary file.
  * @returns the paths of the files and links that may have changed, or null if the folder has certainly changed
  */
 export function findTouched(before: Listing, after: Listing): readonly string[] | null {
@@ -64,7 +67,7 @@ export function findTouched(before: Listing, after: Listing): readonly string[] 
   return touched;
 }
 
-/** A short record that the folder with this listing had the contents of the stored tree with this digest. */
+/** Returns a hash that records that the folder with this listing had the contents of the tree with this digest. */
 export function fingerprintOf(listing: Listing, digest: string): string {
   const hash = createHash('sha256').update(digest);
   const numbers = new Float64Array(4 * listing.size);
@@ -81,8 +84,8 @@ export function fingerprintOf(listing: Listing, digest: string): string {
 }
 
 /**
- * The clock of a file system is coarse, so a file that is changed again within one tick keeps its time. This waits until
- * every change will show.
+ * Waits until any change of a listed file will show in its ctime. The clock of a file system is coarse, so a file that
+ * is changed again within one tick keeps its time.
  * @param readClock returns the time that a change would get now
  * @throws Error if the clock stands still
  */

@@ -15,7 +15,7 @@ import type { CacheOfJob } from './stored-caches.ts';
 const STORED_GROWTH = 1.25;
 /** How long a job waits for a resident cache that an earlier job is storing. */
 const RETURN_WAIT_MS = 30_000;
-/** Only a folder with millions of files takes so long to measure. */
+/** The time limit for measuring a folder, which only one with millions of files reaches. */
 const MEASURE_MS = 30_000;
 
 /** Caches whose folder stays on the machine with all that its jobs have changed, and is stored only now and then. */
@@ -30,7 +30,7 @@ export class ResidentCaches implements CachePolicy {
     this.#dependencies = dependencies;
   }
 
-  /** Waits for jobs that are returning this cache. @throws if that takes too long */
+  /** Waits for the jobs that are returning this cache, for at most `RETURN_WAIT_MS`. */
   async untilReturned(used: CacheOfJob): Promise<void> {
     await withTimeout(
       this.#returning.run(used, async () => undefined),
@@ -60,16 +60,16 @@ export class ResidentCaches implements CachePolicy {
     const stats = await statFolder(ended);
     if (stats === null || ended.outcome === 'lost') return;
     let mayStay = ended.isPrivate(stats);
-    // What cannot be measured would escape the limits of the machine.
+    // A folder that cannot be measured may not stay, because it would escape the limits of the machine.
     const bytes = await diskUsage(folder, performance.now() + MEASURE_MS, 'fileSizes', () => (mayStay = false));
     if (bytes === 0) return;
     if (bytes > LIMITS.residentCacheBytes)
       throw new Rejection('tooLarge', `it has more than ${LIMITS.residentCacheBytes} bytes (residentCacheBytes)`);
     let current = await stored.current(ended);
     const isOvertaken = current?.digest !== origin;
-    // It was removed or replaced while the job ran, perhaps because it is damaged.
+    // The stored cache was removed or replaced while the job ran, perhaps because it is damaged.
     if (origin !== undefined && isOvertaken) return;
-    // Another job has stored much more meanwhile, so the next one is better off with that.
+    // Another job has stored a much larger cache meanwhile, which serves the next job better than this folder.
     if (current !== null && isOvertaken && bytes * STORED_GROWTH < current.bytes && !stored.isSuspect(current)) return;
     const isToStore = ended.isToStore && this.#isWorthStoring(bytes, current);
     try {
@@ -94,12 +94,16 @@ function originKey({ job, cache }: CacheOfJob): string {
   return `${job.id} ${cache.key}`;
 }
 
-/** Storing links large files to their blobs, which the next job could then damage. @returns false if links remain */
+/**
+ * Replaces hard links by copies. Storing links large files to their blobs, which the next job could then damage.
+ * @returns false if that failed, so that links may remain
+ */
 async function detachFromBlobs(folder: string): Promise<boolean> {
   try {
     await copyHardLinks(folder, await listFolder(folder));
     return true;
   } catch {
+    // The cause does not matter, because the caller gives up the folder in any case.
     return false;
   }
 }

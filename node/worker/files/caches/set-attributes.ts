@@ -1,4 +1,5 @@
-// Gives the files of a cache the same modes and times, whether they come from the stored tree or from an earlier job.
+// These functions give the files of a cache the same modes and times, whether they come from the stored tree or from an
+// earlier job.
 import { randomUUID } from 'node:crypto';
 import { chmodSync, constants, createReadStream, lstatSync, type Stats, utimesSync } from 'node:fs';
 import { copyFile, mkdir, rename, rm, writeFile } from 'node:fs/promises';
@@ -13,21 +14,21 @@ import {
 import { type FileKind, fileMode, modificationTime } from '../../../blobs/job-files.ts';
 import { ENTRIES_PER_TURN, type Listing } from './folder-listing.ts';
 
-/** The attributes that a file or folder is to have; undefined if it stays as it is. */
+/** Returns the attributes that a file or folder is to have, or undefined if it stays as it is. */
 export type WantedAttributes = (stats: Stats, path: string) => FileAttributes | undefined;
 
 export const FOLDER_MODE = 0o755;
 const PERMISSION_BITS = 0o777;
-/** With setuid, setgid and sticky, which no restored file has. */
+/** The permission bits together with setuid, setgid and sticky, which no restored file has. */
 const MODE_BITS = 0o7777;
 const RESTORED_TIME = new Date(modificationTime('cache') * 1000);
 
-/** What a cache with `keepTimes` keeps. */
+/** Returns an entry's own attributes, which a cache with `keepTimes` preserves. */
 export function ownAttributes({ mode, mtime }: Stats): FileAttributes {
   return { permissions: mode & PERMISSION_BITS, mtime };
 }
 
-/** What a copy of the stored tree would have. */
+/** Returns the attributes that an entry would have in a fresh copy of the stored tree. */
 export function treeAttributes(stats: Stats): FileAttributes {
   if (stats.isDirectory()) return { permissions: FOLDER_MODE, mtime: stats.mtime };
   return { permissions: fileMode(kindOf(stats), 'cache'), mtime: RESTORED_TIME };
@@ -59,7 +60,8 @@ export async function setAttributes(folder: string, listing: Listing, wanted: Wa
     if (!hasTime) utimesSync(entry, mtime, mtime);
     if (!hasMode) chmodSync(entry, permissions);
     result.set(path, lstatSync(entry));
-    if ((changed += 1) % ENTRIES_PER_TURN === 0) await nextTurn();
+    changed += 1;
+    if (changed % ENTRIES_PER_TURN === 0) await nextTurn();
   }
   return result;
 }
@@ -94,7 +96,10 @@ export async function copyHardLinks(folder: string, listing: Listing): Promise<L
   return result;
 }
 
-/** Writes the list of a cache's modes and times into a new folder. @throws a system error */
+/**
+ * Writes the list of a cache's modes and times into a new folder.
+ * @throws a system error
+ */
 export async function writeAttributeList(folder: string, listing: Listing): Promise<void> {
   const entries = listing.entries().filter(([, stats]) => !stats.isSymbolicLink());
   const list = formatAttributes(new Map(entries.map(([path, stats]) => [path, ownAttributes(stats)])));
@@ -103,7 +108,7 @@ export async function writeAttributeList(folder: string, listing: Listing): Prom
 }
 
 /**
- * Applies and removes the list in a fresh copy of a stored tree. Caches of version 0.3 have none.
+ * Applies and removes the list of attributes in a fresh copy of a stored tree. Caches of version 0.3 have no list.
  * @returns the listing afterwards
  * @throws a system error
  */

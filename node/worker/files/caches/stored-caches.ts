@@ -24,7 +24,7 @@ export interface StoredCachesDependencies {
 }
 
 export interface StoredCachesOptions {
-  /** A worker may read only those caches that its jobs restore. */
+  /** What kind of machine this is. A worker may read only those caches that its jobs restore. */
   readonly role: 'member' | 'worker';
 }
 
@@ -38,13 +38,14 @@ export interface CacheOfJob {
 
 const HOUR_MS = 60 * 60_000;
 /**
- * A job that does not fetch a cache cannot notice that the cluster has lost some of its blobs. So a machine sends all
- * files this often, and otherwise only new ones. That saves three quarters of storing `node_modules` again.
+ * How often a machine sends all files of a cache. A job that does not fetch a cache cannot notice that the cluster has
+ * lost some of its blobs. In between, only new files are sent, which saves three quarters of the cost of storing
+ * `node_modules` again.
  */
 const COMPLETE_STORE_EVERY_MS = {
   /** No job that stores this cache ever fetches it. */
   writeOnly: HOUR_MS,
-  /** Only the jobs of a machine that has the folder do not fetch it. */
+  /** Jobs fetch this cache, except on a machine that has its folder. */
   readAndWritten: 24 * HOUR_MS,
 };
 
@@ -63,16 +64,20 @@ export class StoredCaches {
     this.#options = options;
   }
 
-  /** What the key of the cache names at present, without fallbacks. */
+  /** Returns what the key of the cache names at present, without fallbacks. */
   current({ job, cache }: CacheOfJob): Promise<ContentName | null> {
     return this.#dependencies.names.find(job.plan.project, { name: cache.key, fallbacks: [] });
   }
 
+  /** Whether this machine has failed to fetch the cache, which may therefore lack blobs. */
   isSuspect({ digest }: ContentName): boolean {
     return this.#suspect.has(digest);
   }
 
-  /** Copies a cache to a new folder. @throws as `JobTrees.materialise` */
+  /**
+   * Copies a cache to a new folder.
+   * @throws as `JobTrees.materialise`
+   */
   async fetch({ digest }: ContentName, folder: string, signal: AbortSignal): Promise<void> {
     try {
       await this.#dependencies.trees.materialise([{ root: parseName(digest), at: '' }], folder, signal, 'cache');
@@ -83,7 +88,7 @@ export class StoredCaches {
     }
   }
 
-  /** Delays the expiry of the cache if it is already stored with this digest. @returns null if it must be stored */
+  /** Delays the expiry of the cache if it is already stored with this digest. Returns null if it must be stored. */
   async renew(used: CacheOfJob, digest: string): Promise<ContentName | null> {
     return this.#isCompleteStoreDue(used) ? null : await this.#renewName(used, digest);
   }
@@ -108,7 +113,10 @@ export class StoredCaches {
     return digest;
   }
 
-  /** Whether these files and links of a folder are the same as in a stored tree. @throws Fault; Rejection */
+  /**
+   * Whether these files and links of a folder are the same as in a stored tree.
+   * @throws Fault; Rejection
+   */
   async hasSameContents(digest: string, folder: string, paths: readonly string[]): Promise<boolean> {
     if (paths.length === 0) return true;
     const root = parseName(digest);
@@ -137,7 +145,7 @@ export class StoredCaches {
     return Date.now() - completeAt >= COMPLETE_STORE_EVERY_MS.writeOnly;
   }
 
-  /** @returns null unless the key of the cache names this digest already */
+  /** Records a use of the cache if its key already names this digest, and returns null otherwise. */
   async #renewName(used: CacheOfJob, digest: string): Promise<ContentName | null> {
     const current = await this.current(used);
     if (current?.digest !== digest || current.ttlMs !== ttlMsOf(used.cache) || this.isSuspect(current)) return null;
@@ -145,7 +153,10 @@ export class StoredCaches {
     return current;
   }
 
-  /** @param stored a tree whose blobs need not be stored again */
+  /**
+   * Stores the folder of a cache as a tree.
+   * @param stored a tree whose blobs need not be stored again
+   */
   async #putTree({ job, cache, work }: CacheOfJob, attributes: Listing | null, stored: BlobName | null) {
     const segments = namesOfPath(cache.path);
     // The list joins the tree from a folder of its own, because processes of the job may still control the work folder.

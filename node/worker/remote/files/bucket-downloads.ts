@@ -12,7 +12,7 @@ export interface SignedBlob extends AddressedBlob {
 }
 
 export interface BucketDownloadsDependencies {
-  /** Called once for each pause. Of an address, the reason has only the host. */
+  /** Called once for each pause. The reason contains no more of an address than its host. */
   readonly onPause: (reason: string) => void;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
@@ -55,14 +55,14 @@ export class BucketDownloads {
   }
 
   /**
-   * The unverified bytes of a blob. If the bucket fails, they end early, and a pause begins.
-   * @param member where the address is from
+   * Yields the unverified bytes of a blob. If the bucket fails, the bytes end early and a pause begins.
+   * @param member the member that has signed the address
    */
   read(blob: AddressedBlob, member: URL): AsyncGenerator<Uint8Array, void> {
     return this.#get(blob, member, null);
   }
 
-  /** Like `read`. There are no bytes during a pause. */
+  /** Reads a range of an object as `read` does. Returns no bytes during a pause. */
   async readRun(run: AddressedRun, member: URL): Promise<Uint8Array> {
     const range = rangeHeader({ offset: run.offset, length: run.size });
     return await this.#runs.run(async () =>
@@ -82,7 +82,7 @@ export class BucketDownloads {
       // The document of a refusal is not read, because it may quote the signature.
       if (answer.status !== (range === null ? 200 : 206)) throw failure(answer.summary);
       let received = 0;
-      for await (const bytes of this.#atPace(answer.body(size), url)) {
+      for await (const bytes of this.#enforcePace(answer.body(size), url)) {
         received += bytes.length;
         yield bytes;
       }
@@ -94,8 +94,11 @@ export class BucketDownloads {
     }
   }
 
-  /** A bucket that sends a few bytes now and then never stalls. The time that the reader takes does not count. */
-  async *#atPace(stream: AsyncIterable<Uint8Array>, { host }: URL): AsyncGenerator<Uint8Array, void> {
+  /**
+   * Passes on a stream, and fails if it is too slow. A bucket that sends a few bytes now and then would never count as
+   * stalled. The time that the reader takes does not count.
+   */
+  async *#enforcePace(stream: AsyncIterable<Uint8Array>, { host }: URL): AsyncGenerator<Uint8Array, void> {
     const { clock } = this.#dependencies;
     let received = 0;
     let waitedMs = 0;
@@ -114,11 +117,14 @@ export class BucketDownloads {
   }
 }
 
-/** @throws Fault `peerUnreachable` */
+/**
+ * Parses an address that a member has signed, and checks that this worker may use it.
+ * @throws Fault `peerUnreachable`
+ */
 export function usableUrl(address: string, member: URL): URL {
   const url = URL.parse(address);
   if (url === null) throw failure(`${member.host} named no valid address`);
-  // On this machine, that port may belong to a job, which must not get the address.
+  // On this machine, a loopback port may belong to a job, which must not get the address.
   if (isLoopback(hostOf(url)) && !isLoopback(hostOf(member)))
     throw failure(`${url.host} is an address on the machine of a member`);
   return url;

@@ -32,9 +32,12 @@ export interface Route<Name extends BlobName = BlobName> {
   readonly parent: Route | null;
 }
 
-/** Fewer bytes cost less to relay than a request of their own to their holder. */
+/** The fewest bytes that are requested from their holder. Fewer cost less to relay than a request of their own. */
 const DIRECT_BYTES_MIN = 128 * 1024;
-/** A signed address includes the session token of the member's credentials, which may have several KiB. */
+/**
+ * The limit on an answer with a signed address. That includes the session token of the member's credentials, which may
+ * have several KiB.
+ */
 const ADDRESS_BYTES = 64 * 1024;
 
 type ReadOptions = Pick<ProvenRead, 'offset' | 'ahead' | 'direct'>;
@@ -44,7 +47,7 @@ export class Downloads {
   readonly #requests: MemberRequests;
   readonly #calls: Pick<FileCalls, 'held'>;
   readonly #bucket: BucketDownloads;
-  readonly #places = { small: new Semaphore(REQUESTS_MAX / 4), large: new Semaphore(REQUESTS_MAX / 4) };
+  readonly #slots = { small: new Semaphore(REQUESTS_MAX / 4), large: new Semaphore(REQUESTS_MAX / 4) };
 
   constructor(requests: MemberRequests, calls: Pick<FileCalls, 'held'>, bucket: BucketDownloads) {
     this.#requests = requests;
@@ -52,16 +55,19 @@ export class Downloads {
     this.#bucket = bucket;
   }
 
-  /** A blob that fits into memory. @throws Rejection `invalidTree` if it has more than `maxBytes`; as `stream` */
+  /**
+   * Reads a blob that fits into memory.
+   * @throws Rejection `invalidTree` if it has more than `maxBytes`; as `stream`
+   */
   async whole(route: Route, maxBytes: number): Promise<Uint8Array> {
-    // This is usually a manifest, whose layers follow.
+    // The blob is usually a manifest, so the holders will soon be needed for its layers.
     this.#requests.holders.refresh();
     const [bytes = []] = await this.#readAll([route], maxBytes, null);
-    // A copy, because a blob that is cached would keep the whole chunk in memory.
+    // The bytes are copied, because a blob that is cached would keep the whole chunk in memory.
     return new Uint8Array(bytes);
   }
 
-  /** Like `whole` for the root of a tree, with the blobs below it that the member expects this worker to lack. */
+  /** Reads the root of a tree as `whole` does, with the blobs below it that the member expects this worker to lack. */
   async root(route: Route, maxBytes: number): Promise<{ readonly bytes: Uint8Array; readonly ahead: BlobAhead[] }> {
     this.#requests.holders.refresh();
     const read = async () => {
@@ -73,24 +79,30 @@ export class Downloads {
         await reader.close();
       }
     };
-    return await this.#requests.repeat(() => this.#places.small.run(read));
+    return await this.#requests.repeat(() => this.#slots.small.run(read));
   }
 
-  /** Where the bucket has the files of a tree. Null after any failure, which the reads of those files then explain. */
+  /**
+   * Asks where the bucket has the files of a tree. Returns null after any failure, which the reads of those files then
+   * explain.
+   */
   async locate(root: BlobName): Promise<TreeLocation | null> {
     const ask = async (): Promise<TreeLocation> => {
       const answer = await this.#requests.post('locate', { root: this.#calls.held(formatName(root)) });
       return { ...(await jsonOf<LocatedFiles>(answer, LOCATED.bytes)), member: answer.url };
     };
     try {
-      return await this.#places.small.run(ask);
+      return await this.#slots.small.run(ask);
     } catch (error) {
       if (error instanceof Fault || error instanceof Rejection) return null;
       throw error;
     }
   }
 
-  /** Small blobs, in order, with as few requests as their limits allow. They may share buffers. @throws as `whole` */
+  /**
+   * Reads small blobs with as few requests as the limits allow, and returns them in order. They may share buffers.
+   * @throws as `whole`
+   */
   async many(routes: readonly Route<Digest>[]): Promise<readonly Uint8Array[]> {
     const contents = new Map<Route, Uint8Array | undefined>();
     const reads = [...(await this.#groupByHolder(routes))].flatMap(([holder, held]) =>
@@ -117,13 +129,13 @@ export class Downloads {
   }
 
   /**
-   * A transfer that is cut continues at the same byte, at any member.
-   * @param knownAddress saves the request for an address. It is called late, because addresses expire
+   * Streams a blob. A transfer that is cut continues at the same byte, at any member.
+   * @param knownAddress saves the request for an address; it is called late, because addresses expire
    * @throws Rejection `notFound`, `invalidTree`; `WrongCopy` if the bucket may have sent wrong bytes; Fault
    */
   stream(route: Route<Digest>, knownAddress: () => SignedBlob | null = () => null): AsyncIterable<Uint8Array> {
     let usedBucket = false;
-    const bytes = this.#resumed(route, knownAddress, () => (usedBucket = true));
+    const bytes = this.#streamWithResume(route, knownAddress, () => (usedBucket = true));
     return verified(bytes, route.name, async () => {
       if (!usedBucket) return;
       const { message } = wrongBytes(route.name);
@@ -132,12 +144,12 @@ export class Downloads {
     });
   }
 
-  async *#resumed(
+  async *#streamWithResume(
     route: Route<Digest>,
     knownAddress: () => SignedBlob | null,
     onBucket: () => void,
   ): AsyncGenerator<Uint8Array, void> {
-    using _ = { [Symbol.dispose]: await this.#places.large.acquire() };
+    using _ = { [Symbol.dispose]: await this.#slots.large.acquire() };
     const { name } = route;
     const signed = knownAddress();
     let offset = 0;
@@ -150,7 +162,7 @@ export class Downloads {
       if (offset === name.size) return;
     }
     let holder = (await this.#requests.holders.finder())(name);
-    let after = this.#requests.retries();
+    let awaitRetry = this.#requests.retries();
     while (offset < name.size) {
       const begun = offset;
       let reader: ByteReader | null = null;
@@ -172,13 +184,14 @@ export class Downloads {
         const size = await readSize(reader);
         expectDeclaredSize(name, size);
         for await (const bytes of reader.rest()) {
-          if ((offset += bytes.length) > size) throw wrongBytes(name);
+          offset += bytes.length;
+          if (offset > size) throw wrongBytes(name);
           yield bytes;
         }
         if (offset < size) cutShort();
       } catch (error) {
-        if (offset > begun) after = this.#requests.retries();
-        if (holder === null) await after(error);
+        if (offset > begun) awaitRetry = this.#requests.retries();
+        if (holder === null) await awaitRetry(error);
         else this.#requests.holders.failed(holder, error);
         holder = null;
       } finally {
@@ -200,8 +213,8 @@ export class Downloads {
         await reader.close();
       }
     };
-    if (holder === null) return this.#requests.repeat(() => this.#places.small.run(read));
-    return this.#places.small.run(read).catch((error: unknown) => {
+    if (holder === null) return this.#requests.repeat(() => this.#slots.small.run(read));
+    return this.#slots.small.run(read).catch((error: unknown) => {
       this.#requests.holders.failed(holder, error);
       return this.#readAll(routes, maxBytes, null);
     });
@@ -211,17 +224,19 @@ export class Downloads {
     return this.#readerOf(await this.#post(routes, options, holder), holder);
   }
 
-  /** @param routes with the same root */
+  /** Sends a read request for routes that all have the same root. */
   async #post(routes: readonly Route[], options: ReadOptions, holder: MemberAddress | null): Promise<HttpAnswer> {
     const positions = new Map<Route, number>();
     const steps: Step[] = [];
     let root = '';
     const positionOf = (route: Route): number => {
-      if (route.parent === null) root = formatName(route.name);
       const { parent, name } = route;
-      return parent === null
-        ? 0
-        : positions.getOrInsertComputed(route, () => steps.push([positionOf(parent), name.hash]));
+      if (parent === null) {
+        root = formatName(name);
+        return 0;
+      }
+      // The root has the position 0, so that of a step is the new length of the list, which `push` returns.
+      return positions.getOrInsertComputed(route, () => steps.push([positionOf(parent), name.hash]));
     };
     const wanted = routes.map(positionOf);
     const request = { root: this.#calls.held(root), steps, wanted, ...options };
@@ -243,7 +258,10 @@ function expectDeclaredSize(declared: Digest, size: number): void {
   throw invalid(`${formatName(declared)} has ${size} bytes, not ${declared.size} as declared`);
 }
 
-/** Jobs share transfers, so the one for which this began may have ended. The others try again, and must not fail. */
+/**
+ * Turns a member's refusal into a fault. Jobs share transfers, so the job for which this one began may have ended. The
+ * others try again, and must not fail.
+ */
 function rethrowRefusal(error: unknown): never {
   const isRefused = error instanceof Rejection && !['notFound', 'invalidTree', 'tooLarge'].includes(error.code);
   throw isRefused ? new Fault('blobUnavailable', `the member refuses a blob: ${error.message}`) : error;
@@ -263,7 +281,8 @@ function requestsFor(routes: readonly Route<Digest>[]): readonly (readonly Route
       last.bytes + route.name.size > BATCH.bytes ||
       last.steps.size > STEPS_MAX / 2
     ) {
-      requests.push((last = { root, routes: [], steps: new Set(), bytes: 0 }));
+      last = { root, routes: [], steps: new Set(), bytes: 0 };
+      requests.push(last);
     }
     last.routes.push(route);
     last.bytes += route.name.size;
@@ -273,25 +292,26 @@ function requestsFor(routes: readonly Route<Digest>[]): readonly (readonly Route
   return requests.map((request) => request.routes);
 }
 
-/** A blob after its size. */
+/** Reads a blob that is preceded by its size. */
 async function readBlob(reader: ByteReader, name: BlobName, maxBytes: number): Promise<Uint8Array> {
   const size = await readSize(reader);
   if (size > maxBytes) throw invalid(`${formatName(name)} has ${size} bytes, and may have ${maxBytes}`);
   return await readVerified(reader, { ...name, size });
 }
 
-/** The blobs up to the end of the answer, each after its digest, and in a buffer of its own. */
+/** Reads the blobs up to the end of the answer, each preceded by its digest, into buffers of their own. */
 async function readAhead(reader: ByteReader): Promise<BlobAhead[]> {
   const ahead: BlobAhead[] = [];
   for (let room: number = READ_AHEAD.bytes; ;) {
     const digest = await readDigestHeader(reader).catch(rethrowMalformed);
     if (digest === null) return ahead;
-    if ((room -= digest.size) < 0 || ahead.length === READ_AHEAD.blobs) throw wrongBytes(digest);
+    room -= digest.size;
+    if (room < 0 || ahead.length === READ_AHEAD.blobs) throw wrongBytes(digest);
     ahead.push({ digest, bytes: new Uint8Array(await readVerified(reader, digest)) });
   }
 }
 
-/** A damaged answer is no fault of the job. */
+/** Turns a rejection into a fault, because the job is not to blame for a damaged answer. */
 function rethrowMalformed(error: unknown): never {
   throw error instanceof Rejection ? new Fault('corrupt', error.message) : error;
 }

@@ -11,7 +11,7 @@ import {
 } from '../../protocol/files.ts';
 import { jsonOf, type MemberRequests } from './member-requests.ts';
 
-/** The blobs whose tickets are kept. A job uses its tickets directly after it has received them. */
+/** The number of blobs whose tickets are kept. A job uses its tickets directly after it has received them. */
 const TICKETED_MAX = 20_000;
 const ANSWER_BYTES = 64 * 1024 * 1024;
 
@@ -19,20 +19,23 @@ const ANSWER_BYTES = 64 * 1024 * 1024;
 export class FileCalls {
   readonly #requests: MemberRequests;
   readonly #tickets = createLru<string, readonly string[]>(TICKETED_MAX);
-  readonly #places = new Semaphore(REQUESTS_MAX / 4);
+  readonly #slots = new Semaphore(REQUESTS_MAX / 4);
 
   constructor(requests: MemberRequests) {
     this.#requests = requests;
   }
 
-  /** @throws as `MemberRequests.post` */
+  /**
+   * Makes a call with retries, and keeps the tickets of its answer.
+   * @throws as `MemberRequests.post`
+   */
   async call<Name extends FileCall>(
     name: Name,
     request: FileRequest<Name>,
     patienceMs?: number,
   ): Promise<FileValues[Name]> {
     const send = async () => await jsonOf<FileAnswer<Name>>(await this.#requests.post(name, request), ANSWER_BYTES);
-    const { value, tickets = [] } = await this.#requests.repeat(() => this.#places.run(send), patienceMs);
+    const { value, tickets = [] } = await this.#requests.repeat(() => this.#slots.run(send), patienceMs);
     for (const [blob, ticket] of tickets) {
       const others = this.held(blob).tickets.filter((other) => other !== ticket);
       this.#tickets.set(blob, [ticket, ...others].slice(0, TICKETS_MAX));
@@ -40,6 +43,7 @@ export class FileCalls {
     return value;
   }
 
+  /** Returns the name of a blob together with the tickets that this worker has for it. */
   held(name: string): Held {
     return { name, tickets: this.#tickets.get(name) ?? [] };
   }

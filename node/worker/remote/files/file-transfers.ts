@@ -29,19 +29,19 @@ export interface FileTransfersOptions extends MemberRequestsOptions {
   readonly dataDir: string;
   /** The maximum size of the local cache of input files and layers. Default: as on a member. */
   readonly cacheBytes?: number | undefined;
-  /** As in `FileCacheOptions`. */
+  /** The most that input files may take while jobs use them, as in `FileCacheOptions`. */
   readonly spaceBytes?: number | undefined;
 }
 
 /** All that a worker does with the bytes of blobs. Arguments and results are plain data, for calls between threads. */
 export interface FileTransfers extends Pick<JobTrees, 'lendInputs' | 'takeBackInputs' | 'detachFolders'> {
   materialise(parts: readonly TreePart[], folder: string, sharing: InputSharing, signal: AbortSignal): Promise<void>;
-  /** The seal of a cache is that of its folder. */
+  /** Uploads outputs or a cache. For a cache, the seal is that of its folder. */
   keep(places: OutputPlaces): Promise<{ readonly outputs: Outputs; readonly sealed: Sealed | null } | null>;
   checkDisk(removable: readonly string[]): Promise<number>;
   call(name: FileCall, request: FileRequest<FileCall>, patienceMs: number | undefined): Promise<FileValues[FileCall]>;
   held(name: string): Promise<Held>;
-  /** A manifest, a config, or a folder that was just stored. */
+  /** Reads a manifest, a config, or a folder that was just stored. */
   read(name: BlobName): Promise<Uint8Array>;
   /** Keeps a blob in memory for `materialise`. */
   putOwn(name: BlobName, bytes: Uint8Array): Promise<void>;
@@ -49,11 +49,14 @@ export interface FileTransfers extends Pick<JobTrees, 'lendInputs' | 'takeBackIn
 
 /** What the thread for files tells the main thread, which has the log. */
 export interface TransferEvents {
-  /** As `BucketDownloadsDependencies.onPause`. */
+  /** Reports that downloads from the bucket have failed, and are paused. */
   bucketPaused(reason: string): void;
 }
 
-/** @throws Fault `diskFull`, `diskFailed` */
+/**
+ * Opens the cache of input files, and connects the parts that transfer blobs.
+ * @throws Fault `diskFull`, `diskFailed`
+ */
 export async function openFileTransfers(events: TransferEvents, options: FileTransfersOptions): Promise<FileTransfers> {
   const { dataDir, spaceBytes, cacheBytes: filesBytes = LIMITS.inputFilesBytes } = options;
   const requests = new MemberRequests(options);
@@ -127,7 +130,7 @@ export async function openFileTransfers(events: TransferEvents, options: FileTra
   };
 }
 
-/** A worker can run jobs with files if it can write to its disk and reach a member. */
+/** Throws unless this worker can write to its disk and reach a member, which it needs to run jobs with files. */
 async function checkMachine(dataDir: string, calls: FileCalls): Promise<void> {
   const probe = join(dataDir, 'disk-check');
   await withStorageErrors('writing a file', async () => {
@@ -137,7 +140,10 @@ async function checkMachine(dataDir: string, calls: FileCalls): Promise<void> {
   await calls.call('ping', {}, 0).catch(blameMachine);
 }
 
-/** A job whose outputs cannot leave this machine has not failed: it is run again elsewhere. */
+/**
+ * Blames this machine if no member answers. A job whose outputs cannot leave the machine has not failed, and is run
+ * again elsewhere.
+ */
 function blameMachine(error: unknown): never {
   throw isUnreachable(error) ? new Fault(error.code, error.message, { causedBy: 'machine' }) : error;
 }

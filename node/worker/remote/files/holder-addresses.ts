@@ -10,7 +10,7 @@ export interface HolderAddressesDependencies {
   readonly askPlacement: (address: MemberAddress) => Promise<Placement>;
 }
 
-/** The address of a member that should have the blob. Null: the current address is as good as any. */
+/** Returns the address of a member that should have the blob, or null if the current address is as good as any. */
 export type FindHolder = (name: BlobName) => MemberAddress | null;
 
 const REFRESH_MS = 60_000;
@@ -18,8 +18,8 @@ const REFRESH_MS = 60_000;
 const FIRST_ANSWERS_MS = 250;
 
 /**
- * Which of a worker's addresses lead to the holders of a blob. A wrong answer costs only time, because every member
- * relays what it lacks. Without this, several new workers need about 60 % longer for their files.
+ * Knows which of a worker's addresses lead to the holders of a blob. A wrong answer costs only time, because every
+ * member relays what it lacks. Without this, several new workers need about 60 % longer for their files.
  */
 export class HolderAddresses {
   readonly #dependencies: HolderAddressesDependencies;
@@ -45,7 +45,10 @@ export class HolderAddresses {
     this.#firstAnswers ??= withTimeout(Promise.all(answers), FIRST_ANSWERS_MS);
   }
 
-  /** Prefers the addresses in their order, so that a worker needs few requests, and different workers spread. */
+  /**
+   * Returns a function that finds a holder. It prefers the addresses in their order, so that a worker needs few
+   * requests, and different workers spread their load.
+   */
   async finder(): Promise<FindHolder> {
     this.refresh();
     await this.#firstAnswers;
@@ -68,12 +71,12 @@ export class HolderAddresses {
     return this.#placements.has(address);
   }
 
-  /** A busy holder stays in use, because relays would add to its load. */
+  /** Forgets an address after a failure. A busy holder stays in use, because relays would add to its load. */
   failed(address: MemberAddress, error: unknown): void {
     if (!(error instanceof Fault && error.code === 'overloaded')) this.forget(address);
   }
 
-  /** The address is avoided until it has answered the next refresh. */
+  /** Avoids an address until it has answered the next refresh. */
   forget(address: MemberAddress): void {
     this.#placements.delete(address);
   }

@@ -29,7 +29,7 @@ type Body = Readonly<Record<string, unknown>> | Uint8Array | (() => AsyncIterabl
 /** A member has answered that it cannot reach the others. */
 class OthersUnreachable extends Fault {}
 
-/** No member has answered, so every job of this machine would fail alike. */
+/** Whether no member has answered, so that every job of this machine would fail alike. */
 export function isUnreachable(error: unknown): error is Fault {
   return error instanceof Fault && error.code === 'peerUnreachable' && !(error instanceof OthersUnreachable);
 }
@@ -52,8 +52,8 @@ export class MemberRequests {
   }
 
   /**
-   * A silent member may be dead or only slow. So its request stays open while the next is sent, and the first success
-   * counts. Only the first request decides on a failure, because a copy may exceed a limit.
+   * Sends a request. A silent member may be dead or only slow, so its request stays open while the next is sent, and
+   * the first success counts. Only the first request decides on a failure, because a copy may exceed a limit.
    * @param path below `FILES_PATH`, with the query
    * @param holder gets the first request instead of the current address, unless it has failed since it was chosen
    * @throws the member's Rejection or Fault; Fault `peerUnreachable`
@@ -108,17 +108,17 @@ export class MemberRequests {
 
   /** Repeats a step as `retries` decides. */
   async repeat<Result>(step: () => Promise<Result>, patienceMs?: number): Promise<Result> {
-    const after = this.retries(patienceMs);
+    const awaitRetry = this.retries(patienceMs);
     for (;;) {
       try {
         return await step();
       } catch (error) {
-        await after(error);
+        await awaitRetry(error);
       }
     }
   }
 
-  /** @returns a function that waits after a failure and chooses the next member, or throws if that is of no use */
+  /** Returns a function that waits after a failure and chooses the next member, or throws if a retry is of no use. */
   retries(patienceMs = this.#options.patienceMs ?? PATIENCE_MS): (error: unknown) => Promise<void> {
     let hasTime: (() => boolean) | undefined;
     let count = 0;
@@ -151,7 +151,8 @@ function encodeBody(body: Body): { readonly type: string; readonly body: Uint8Ar
 async function* counted(source: AsyncIterable<Uint8Array>, sent: (bytes: number) => void): AsyncGenerator<Uint8Array> {
   let bytes = 0;
   for await (const chunk of source) {
-    sent((bytes += chunk.length));
+    bytes += chunk.length;
+    sent(bytes);
     yield chunk;
   }
 }
@@ -161,7 +162,10 @@ interface SentProblem extends RejectionDetails {
   readonly detail?: string;
 }
 
-/** The value of an answer. A proxy may have answered instead of a member. @throws Fault `peerUnreachable` */
+/**
+ * Parses the JSON of an answer.
+ * @throws Fault `peerUnreachable` if it is not JSON, as when a proxy has answered instead of a member
+ */
 export async function jsonOf<Value>(answer: HttpAnswer, maxBytes: number): Promise<Value> {
   const bytes = await answer.bytes(maxBytes);
   try {
@@ -172,6 +176,7 @@ export async function jsonOf<Value>(answer: HttpAnswer, maxBytes: number): Promi
 }
 
 async function errorOf(answer: HttpAnswer): Promise<Error> {
+  // A body that cannot be read as a member's problem is reported below as the refusal of a proxy.
   const problem = await jsonOf<SentProblem | null>(answer, PROBLEM_BYTES).catch(() => null);
   const { code, detail, limit } = problem ?? {};
   if (typeof code !== 'string' || typeof detail !== 'string') return new ProxyRefusal(answer);

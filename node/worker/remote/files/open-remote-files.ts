@@ -26,7 +26,7 @@ interface RemoteFilesDependencies {
   readonly onFatal: (error: Error) => void;
 }
 
-/** A seal is needed until the end of its job is reported. */
+/** The number of seals that are kept. A seal is needed until the end of its job is reported. */
 const SEALS_MAX = 10_000;
 /** How long a worker asks again for a layer that the cluster is fetching, if proxies cut its requests. */
 const MIRROR_PATIENCE_MS = 10 * 60_000;
@@ -61,7 +61,10 @@ export function openRemoteFiles(
   };
 }
 
-/** The thread starts when a job first needs it, because many workers never do. */
+/**
+ * Returns a proxy for the thread that transfers files. The thread starts when a job first needs it, because many
+ * workers never do.
+ */
 function transferInThread(
   { logger, onFatal }: RemoteFilesDependencies,
   { urls, token, ca, dataDir, cacheBytes, spaceBytes, patienceMs }: FileTransfersOptions,

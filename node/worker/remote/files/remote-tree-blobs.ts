@@ -15,7 +15,7 @@ import type { Upload } from './upload.ts';
 
 export interface RemoteTreeBlobsDependencies extends Pick<TreeInBucketDependencies, 'bucket' | 'isCached' | 'clock'> {
   readonly downloads: Downloads;
-  /** As `TreeBlobs.checkDisk`. */
+  /** Throws unless the worker can write to its disk and reach a member. */
   readonly check: () => Promise<void>;
 }
 
@@ -32,7 +32,7 @@ const RUN_BYTES = 128 * 1024 * 1024;
 
 /** The blobs of the cluster for the trees that a worker is writing or storing. */
 export class RemoteTreeBlobs implements TreeBlobs {
-  /** By the `owner` in the options of their puts. */
+  /** The uploads in progress, by the `owner` in the options of their puts. */
   readonly uploads = new WeakMap<object, Upload>();
   /** Blobs that this worker has made for itself, by hash: the folders and manifests of image layouts. */
   readonly own = bytesCache(OWN_BYTES);
@@ -48,7 +48,10 @@ export class RemoteTreeBlobs implements TreeBlobs {
     this.#dependencies = dependencies;
   }
 
-  /** The blobs of a tree can be read until the result is disposed of, each after the folders on its path from the root. */
+  /**
+   * Makes the blobs of a tree readable until the result is disposed of. Each blob can be read after the folders on its
+   * path from the root.
+   */
   admit(root: BlobName): Disposable {
     const routes = new TreeRoutes(root);
     const inBucket = new TreeInBucket({
@@ -66,7 +69,10 @@ export class RemoteTreeBlobs implements TreeBlobs {
     };
   }
 
-  /** Like `admit`, and reads all folders, level by level. @throws as `JobTrees.materialise` */
+  /**
+   * Admits a tree as `admit` does, and reads all its folders, level by level.
+   * @throws as `JobTrees.materialise`
+   */
   async enter(root: BlobName): Promise<Disposable> {
     using admitted = new DisposableStack();
     admitted.use(this.admit(root));
@@ -75,8 +81,13 @@ export class RemoteTreeBlobs implements TreeBlobs {
     let entries = 0;
     const visit = async (folder: BlobName): Promise<void> => {
       const { files, directories } = decodeDirectory(await this.readFolder(folder), root.function);
-      expectWithin('treeEntries', (entries += files.length + directories.length));
-      for (const { digest } of directories) if (seen.size < seen.add(digest.hash).size) level.push(digest);
+      entries += files.length + directories.length;
+      expectWithin('treeEntries', entries);
+      for (const { digest } of directories) {
+        if (seen.has(digest.hash)) continue;
+        seen.add(digest.hash);
+        level.push(digest);
+      }
     };
     await visit(root);
     for (let depth = 1; level.length > 0; depth += 1) {
@@ -116,7 +127,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
     const missing = digests.filter((digest) => digest.size <= LIMITS.batchedBlobBytes && !this.inMemory(digest));
     const routes = missing.map((name) => ({ name, parent: this.#routeToFolder(name).parent }));
     const contents = await this.#dependencies.downloads.many(routes);
-    // Copies, because one folder would keep the buffer of all in memory.
+    // The bytes are copied, because one folder would keep the buffer of all in memory.
     for (const [at, { hash }] of missing.entries()) this.#folders.set(hash, new Uint8Array(contents[at] ?? []));
   }
 
@@ -124,7 +135,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
     const bytes = this.inMemory(name) ?? (await this.#download(name));
     if (!this.own.has(name.hash)) this.#folders.set(name.hash, bytes);
     let directory: Directory | undefined;
-    // It is not known for which job the folder is read, so all trees that have reached it learn its entries.
+    // The job for which the folder is read is unknown, so all trees that have reached it learn its entries.
     for (const routes of this.#trees.keys()) {
       if (!routes.awaits(name, bytes.length)) continue;
       directory ??= decodeDirectory(bytes, name.function);
@@ -153,7 +164,10 @@ export class RemoteTreeBlobs implements TreeBlobs {
     return this.#dependencies.check();
   }
 
-  /** A cluster can get a bucket at any time, so its absence is remembered only for a while. */
+  /**
+   * Asks where the bucket has a tree. A cluster can get a bucket at any time, so its absence is remembered only for a
+   * while.
+   */
   async #locate(root: BlobName): Promise<TreeLocation | null> {
     const { downloads, clock } = this.#dependencies;
     if (clock() < this.#noBucketUntil) return null;
@@ -162,7 +176,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
     return location;
   }
 
-  /** Small files, in order, from the bucket or else from members. */
+  /** Downloads small files from the bucket or else from members, and returns them in order. */
   async #downloadFiles(files: readonly FoundFile[]): Promise<readonly Uint8Array[]> {
     const fromBucket = new Map<TreeInBucket, ReadonlyMap<string, Uint8Array>>();
     for (const [inBucket, some] of Map.groupBy(files, (file) => file.inBucket))
@@ -182,7 +196,10 @@ export class RemoteTreeBlobs implements TreeBlobs {
     return bytes;
   }
 
-  /** A route with the caller's size is preferred, so that a wrong one in the tree of one job does not affect another. */
+  /**
+   * Returns the route to a folder. One with the caller's size is preferred, so that a wrong size in the tree of one job
+   * does not affect another job.
+   */
   #routeToFolder(name: BlobName): Route {
     const routes = Array.from(this.#trees.keys()).flatMap((tree) => tree.toFolder(name) ?? []);
     return routes.find((route) => sizeIn(route.name) === sizeIn(name)) ?? routes[0] ?? stopped(name);

@@ -1,9 +1,9 @@
+// This is the thread in which a worker hashes, writes and sends files, so that the renewal of its lease never waits for
+// that work.
 import { workerData } from 'node:worker_threads';
 import { returnMemoryWhenIdle } from '../../../platform/threads/idle-memory.ts';
 import { connectToParent } from '../../../platform/threads/thread-calls.ts';
 import { type FileTransfersOptions, openFileTransfers, type TransferEvents } from './file-transfers.ts';
-
-/** The thread in which a worker hashes, writes and sends files, so that the renewal of its lease never waits for that. */
 
 returnMemoryWhenIdle();
 const parent = connectToParent<TransferEvents>();

@@ -3,15 +3,15 @@ import { type AddressedRun, LOCATED, type LocatedFiles } from '../../../blobs/in
 import { areIntact } from '../../../blobs/bytes/index.ts';
 import type { BucketDownloads, SignedBlob } from './bucket-downloads.ts';
 
-/** What a member has answered, and which one. */
+/** Where the bucket has the files of a tree, and which member has said so. */
 export interface TreeLocation extends LocatedFiles {
   readonly member: URL;
 }
 
 export interface TreeInBucketDependencies {
-  /** The files of the tree. Null while some of its folders have not been read. */
+  /** Returns the files of the tree, or null while some of its folders have not been read. */
   readonly listFiles: () => readonly Digest[] | null;
-  /** Null if no member answers at once, or the member is too old. */
+  /** Asks where the bucket has the files. Returns null if no member answers at once, or if the member is too old. */
   readonly locate: () => Promise<TreeLocation | null>;
   readonly isCached: (file: Digest) => boolean;
   readonly bucket: Pick<BucketDownloads, 'isPaused' | 'pause' | 'readRun'>;
@@ -26,28 +26,32 @@ interface Run {
   readonly member: URL;
   /** The size of the files that this worker lacks and has not asked for yet. */
   missingBytes: number;
-  /** Null before the download, and once no file is missing. */
+  /** The bytes of the run. Null before the download, and once no file is missing. */
   bytes: Promise<Uint8Array> | null;
 }
 
-interface PlaceInRun {
+interface FileInRun {
   readonly run: Run;
   readonly start: number;
   readonly size: number;
 }
 
-/** The addresses of a smaller tree would cost a member more than its files. */
-const LEAST = { files: 64, bytes: 1024 * 1024 };
+/**
+ * The smallest tree that is loaded from the bucket. The addresses of a smaller one would cost a member more than its
+ * files.
+ */
+const SMALLEST_TREE = { files: 64, bytes: 1024 * 1024 };
 
 /**
- * Loads a tree that is new to this worker from the bucket, with one request to a member instead of one for each batch of
- * files. A run is downloaded when the first of its files is needed, and kept until the last one has been. Whatever this
- * class does not return must be read from a member.
+ * Loads a tree that is new to this worker from the bucket, with one request to a member instead of one for each batch
+ * of files. A run is downloaded when the first of its files is needed, and kept until the last one has been read.
+ * Whatever this class does not return must be read from a member.
  */
 export class TreeInBucket {
   readonly #dependencies: TreeInBucketDependencies;
-  /** Both are by hash. */
-  readonly #packed = new Map<string, PlaceInRun>();
+  /** The files that are parts of runs, by hash. */
+  readonly #packed = new Map<string, FileInRun>();
+  /** The files that are objects of their own, by hash. */
   readonly #large = new Map<string, SignedBlob>();
   #neededBytes = 0;
   #locating: Promise<void> | null = null;
@@ -58,16 +62,18 @@ export class TreeInBucket {
     this.#dependencies = dependencies;
   }
 
-  /** The verified bytes of those files that runs have, by hash. */
+  /** Returns the verified bytes of those files that are in runs, by hash. */
   async read(files: readonly Digest[]): Promise<ReadonlyMap<string, Uint8Array>> {
     await this.#locateIfWorthwhile(files);
-    const copies = await Promise.all(files.flatMap((file) => this.#take(file) ?? []));
+    const copies = await Promise.all(files.flatMap((file) => this.#extractFile(file) ?? []));
     const intact = await areIntact(copies);
     if (intact.includes(false)) this.#dependencies.bucket.pause('the bytes of a pack do not match their hashes');
     return new Map(copies.filter((_, at) => intact[at]).map(({ name, bytes }) => [name.hash, bytes]));
   }
 
-  /** The address of a file that is an object of its own. Call `read` first. */
+  /**
+   * Returns the address of a file that is an object of its own, or null if there is no usable one. Call `read` first.
+   */
   addressOf({ hash, size }: Digest): SignedBlob | null {
     const signed = this.#large.get(hash);
     return signed?.size === size && this.#isUsable ? signed : null;
@@ -84,16 +90,19 @@ export class TreeInBucket {
     return !bucket.isPaused && clock() < this.#usableUntil;
   }
 
-  /** A job that lacks only a few bytes does not even pay for the decision. */
+  /**
+   * Locates the tree once enough bytes were needed, so that a job that lacks only a few does not even pay for the
+   * decision.
+   */
   async #locateIfWorthwhile(needed: readonly Digest[]): Promise<void> {
     for (const { size } of needed) this.#neededBytes += size;
-    if (this.#neededBytes >= LEAST.bytes) await (this.#locating ??= this.#locate());
+    if (this.#neededBytes >= SMALLEST_TREE.bytes) await (this.#locating ??= this.#locate());
   }
 
   async #locate(): Promise<void> {
     const { listFiles, locate, isCached, bucket, clock } = this.#dependencies;
     const files = bucket.isPaused ? null : listFiles();
-    if (files === null || files.length < LEAST.files || files.length > LOCATED.entries) return;
+    if (files === null || files.length < SMALLEST_TREE.files || files.length > LOCATED.entries) return;
     const missing = new Set(files.filter((file) => !isCached(file)).map(({ hash }) => hash));
     if (missing.size < files.length / 2) return;
     const location = await locate();
@@ -114,8 +123,8 @@ export class TreeInBucket {
     }
   }
 
-  /** The unverified bytes of a file, in a buffer of their own. */
-  #take(name: Digest): Promise<{ readonly name: Digest; readonly bytes: Uint8Array }> | null {
+  /** Returns the unverified bytes of a file in a buffer of their own, or null if no run provides them. */
+  #extractFile(name: Digest): Promise<{ readonly name: Digest; readonly bytes: Uint8Array }> | null {
     const place = this.#packed.get(name.hash);
     if (place?.size !== name.size) return null;
     const { run, start, size } = place;
@@ -126,7 +135,10 @@ export class TreeInBucket {
     return loading?.then((bytes) => ({ name, bytes: new Uint8Array(bytes.subarray(start, start + size)) })) ?? null;
   }
 
-  /** Null also if most of the run would be loaded in vain, because the provider may charge for each byte. */
+  /**
+   * Begins to download a run, or returns null if that is not possible. It also returns null if most of the run would be
+   * loaded in vain, because the provider may charge for each byte.
+   */
   #download({ addressed, member, missingBytes }: Run): Promise<Uint8Array> | null {
     const { bucket, memory } = this.#dependencies;
     if (!this.#isUsable || missingBytes < addressed.size / 2 || addressed.size > memory.freeBytes) return null;

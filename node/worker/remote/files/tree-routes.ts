@@ -7,11 +7,11 @@ import type { Route } from './downloads.ts';
  * differs from an earlier tree pays nothing here for the rest.
  */
 export class TreeRoutes {
-  /** By hash. */
+  /** The routes to folders, by hash. */
   readonly #folders = new Map<string, Route>();
   /** The hashes of the folders whose entries have routes. */
   readonly #added = new Set<string>();
-  /** By `fileKey`. */
+  /** The routes to files, by `fileKey`. */
   readonly #files = new Map<string, Route<Digest>>();
   #hasOwnFolder = false;
 
@@ -27,7 +27,7 @@ export class TreeRoutes {
     return this.#files.get(fileKey(digest));
   }
 
-  /** Null unless all folders have been read, and members know all of them. */
+  /** Returns the files of the tree, or null unless all folders have been read and members know all of them. */
   listFiles(): readonly Digest[] | null {
     if (this.#hasOwnFolder || this.#added.size < this.#folders.size) return null;
     return Array.from(this.#files.values(), ({ name }) => name);
@@ -39,7 +39,10 @@ export class TreeRoutes {
     return route !== undefined && !this.#added.has(hash) && (sizeIn(route.name) ?? size) === size;
   }
 
-  /** @param origin members do not know a folder that the worker has made, so each of its files has a ticket */
+  /**
+   * Adds the routes to the entries of a folder.
+   * @param origin who made the folder; members do not know one of the worker, so each of its files has a ticket
+   */
   add({ hash }: BlobName, { files, directories }: Directory, origin: 'cluster' | 'worker'): void {
     const folder = this.#folders.get(hash) ?? null;
     this.#added.add(hash);
@@ -50,12 +53,12 @@ export class TreeRoutes {
   }
 }
 
-/** A root has no size, because no folder declares one. */
+/** Returns the declared size of a blob. A root has none, because no folder declares it. */
 export function sizeIn({ size }: WantedBlob): number | undefined {
   return size;
 }
 
-/** With the size, so that a wrong one in the tree of one job does not affect another. */
+/** Returns a key that includes the size, so that a wrong size in the tree of one job does not affect another job. */
 function fileKey({ hash, size }: Digest): string {
   return `${hash}/${size}`;
 }

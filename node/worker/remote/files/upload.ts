@@ -17,21 +17,24 @@ import { isUnreachable, jsonOf, type MemberRequests } from './member-requests.ts
 
 const CHUNK_BYTES = 256 * 1024;
 const ANSWER_BYTES = 4096;
-/** Callers add small blobs over several turns of the event loop. */
+/** How long a batch waits for more blobs. Callers add small blobs over several turns of the event loop. */
 const GATHER_MS = 1;
 const REQUESTS_AT_ONCE = 2;
-/** For larger outputs, a request for the seal is a small part of the cost. */
+/**
+ * The largest outputs that are sealed by the request that uploads them. For larger ones, a separate request for the
+ * seal is a small part of the cost.
+ */
 const SHORT_BYTES = 256 * 1024;
 
 type Query = Readonly<Record<string, string>>;
 type Source = () => AsyncIterable<Uint8Array>;
 
-/** Members before version 0.4 accept only whole blobs. */
+/** Thrown if a member does not know uploads in parts. Members before version 0.4 accept only whole blobs. */
 class PartsUnknown extends Fault {}
 
 interface SmallBlob {
   readonly size: number;
-  /** Its header and its bytes. */
+  /** The blob's header and bytes. */
   readonly record: Uint8Array;
 }
 
@@ -42,9 +45,12 @@ interface Receipted {
 /** Sends the blobs of one tree to members, which check their hashes, and collects the receipts. */
 export class Upload {
   readonly #requests: MemberRequests;
-  readonly #places: Semaphore;
+  readonly #slots: Semaphore;
   readonly #owner: UploadOwner;
-  /** A file may have the bytes of a folder, and a second receipt would cancel the first. */
+  /**
+   * The hashes of the blobs that were sent. A file may have the bytes of a folder, and a second receipt would cancel
+   * the first.
+   */
   readonly #sent = new Set<string>();
   /** Small blobs share requests, to save round trips to a distant member. No benchmark on one machine shows that. */
   readonly #batcher: Batcher<SmallBlob> = new Batcher((blobs) => this.#putBatch(blobs), {
@@ -55,25 +61,25 @@ export class Upload {
   #receipt = NO_RECEIPT;
   #sealed: Sealed | null = null;
 
-  /** @param places limits the requests of all uploads */
+  /** Begins an upload for a job. The semaphore `places` limits the requests of all uploads. */
   constructor({ requests, places }: { requests: MemberRequests; places: Semaphore }, { job, kind }: UploadOwner) {
     this.#requests = requests;
-    this.#places = places;
+    this.#slots = places;
     this.#owner = { job, kind };
   }
 
-  /** For all blobs that members have stored. */
+  /** The combined receipt for all blobs that members have stored. */
   get receipt(): string {
     return this.#receipt;
   }
 
-  /** The seal that came with the upload of this tree, if there was one. */
+  /** Returns the seal that came with the upload of this tree, or null if none did. */
   sealOf(root: string): Sealed | null {
     return this.#sealed?.root === root ? this.#sealed : null;
   }
 
   /**
-   * Like `put` for each blob. Small outputs that are complete in one call are sealed by the same request.
+   * Sends blobs as `put` does. Small outputs that are complete in one call are sealed by the same request.
    * @param blobs if they are a whole tree, its root is the last
    */
   async putMany(blobs: readonly TreeBlob[]): Promise<void> {
@@ -84,15 +90,23 @@ export class Upload {
       await Promise.all(blobs.map(({ name, bytes }) => this.put(name, bytes)));
       return;
     }
-    const unique = blobs.filter(({ name }) => this.#sent.size < this.#sent.add(name.hash).size);
+    const unique: TreeBlob[] = [];
+    for (const blob of blobs) {
+      if (this.#sent.has(blob.name.hash)) continue;
+      this.#sent.add(blob.name.hash);
+      unique.push(blob);
+    }
     const body = Buffer.concat(unique.flatMap(({ name, bytes }) => [digestHeader(name), bytes]));
     const path = this.#pathOf('write', { root: formatName(last.name) });
     const answer = await this.#requests.repeat(() => this.#send<WriteAnswer>(path, body));
-    this.#add(answer);
+    this.#addReceipt(answer);
     this.#sealed = answer.sealed ?? null;
   }
 
-  /** Resolves once the blob is stored. @throws as `MemberRequests.post` */
+  /**
+   * Sends a small blob, and resolves once it is stored.
+   * @throws as `MemberRequests.post`
+   */
   async put(digest: Digest, bytes: Uint8Array): Promise<void> {
     if (this.#sent.has(digest.hash)) return;
     this.#sent.add(digest.hash);
@@ -105,11 +119,11 @@ export class Upload {
    */
   async putFile(digest: Digest, path: string): Promise<void> {
     if (digest.size <= LIMITS.batchedBlobBytes)
-      return await this.put(digest, await concat(bytesOf(path, 0, digest.size)));
+      return await this.put(digest, await concat(readFileRange(path, 0, digest.size)));
     this.#sent.add(digest.hash);
     const whole = async function* (): AsyncGenerator<Uint8Array, void> {
       yield digestHeader(digest);
-      yield* bytesOf(path, 0, digest.size);
+      yield* readFileRange(path, 0, digest.size);
     };
     let failure: unknown = null;
     const begin = async (): Promise<Receipted | (Receipted & UploadPosition)> => {
@@ -124,11 +138,11 @@ export class Upload {
       }
     };
     const begun = await this.#requests.repeat(begin);
-    if (!('upload' in begun)) return this.#add(begun);
+    if (!('upload' in begun)) return this.#addReceipt(begun);
     const send = ({ upload, offset }: UploadPosition, end: number) =>
-      this.#postPart(digest, { upload, offset: String(offset) }, () => bytesOf(path, offset, end));
+      this.#postPart(digest, { upload, offset: String(offset) }, () => readFileRange(path, offset, end));
     const retries = () => this.#requests.retries();
-    this.#add(await uploadInParts(begun, { size: digest.size, send, retries, failure }));
+    this.#addReceipt(await uploadInParts(begun, { size: digest.size, send, retries, failure }));
   }
 
   async #waitWhileBlobsArrive(): Promise<void> {
@@ -141,7 +155,7 @@ export class Upload {
   async #putBatch(blobs: readonly SmallBlob[]): Promise<void> {
     const body = () => singleChunk(Buffer.concat(blobs.map(({ record }) => record)));
     try {
-      this.#add(await this.#requests.repeat(() => this.#post('write', {}, body)));
+      this.#addReceipt(await this.#requests.repeat(() => this.#post('write', {}, body)));
     } catch (error) {
       // The tree is incomplete, so its other blobs are of no use.
       this.#batcher.rejectWaiting(error);
@@ -149,7 +163,7 @@ export class Upload {
     }
   }
 
-  #add({ receipt }: Receipted): void {
+  #addReceipt({ receipt }: Receipted): void {
     this.#receipt = combineReceipts(this.#receipt, receipt);
   }
 
@@ -180,7 +194,7 @@ export class Upload {
   }
 
   #send<Answer>(path: string, body: Uint8Array | Source): Promise<Answer> {
-    return this.#places.run(async () => await jsonOf<Answer>(await this.#requests.post(path, body), ANSWER_BYTES));
+    return this.#slots.run(async () => await jsonOf<Answer>(await this.#requests.post(path, body), ANSWER_BYTES));
   }
 
   #pathOf(name: string, query: Query): string {
@@ -188,7 +202,7 @@ export class Upload {
   }
 }
 
-async function* bytesOf(path: string, start: number, end: number): AsyncGenerator<Uint8Array, void> {
+async function* readFileRange(path: string, start: number, end: number): AsyncGenerator<Uint8Array, void> {
   // The files of another user are given by the path of an open file, which is a link.
   await using file = await open(path, path.startsWith('/proc/') ? 'r' : READ_ONLY);
   for (let position = start; position < end;) {

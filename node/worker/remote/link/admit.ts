@@ -15,13 +15,16 @@ export interface Admission {
   readonly credential: WorkerCredential;
   /** The worker's name for users. */
   readonly name: string;
-  /** How long it is tried. */
+  /** How long the admission is retried. */
   readonly unreachableMs: number;
   readonly signal: AbortSignal;
 }
 
 const ANSWER_MS = 15_000;
-/** Other members may not know a token yet that was created a moment ago, or may have a later version. */
+/**
+ * The number of members that must refuse before a refusal is final. A member may not yet know a token that was created
+ * a moment ago, and another member may have a later version.
+ */
 const REFUSALS_MAX = 3;
 
 const admitted = z.object({ pool: z.string() });
@@ -42,8 +45,10 @@ export function admit(
     if (!(error instanceof Fault || error instanceof Rejection)) return null;
     if (error instanceof Rejection && ++refusals >= Math.min(REFUSALS_MAX, addresses.count)) return null;
     if (performance.now() > until) return null;
-    if (error.message !== logged && !admission.signal.aborted)
-      logger.warn({ reason: (logged = error.message) }, 'the worker is not admitted yet');
+    if (error.message !== logged && !admission.signal.aborted) {
+      logged = error.message;
+      logger.warn({ reason: logged }, 'the worker is not admitted yet');
+    }
     addresses.failed(addresses.current);
     return backoff.nextDelayMs();
   };
@@ -70,14 +75,14 @@ async function ask(address: MemberAddress, { poolToken, credential, name, signal
   }
 }
 
-/** A pool whose engine stores no names recognises the machine by them. */
+/** Returns the addresses of this machine, by which a pool whose engine stores no names recognises it. */
 function ownAddresses(): readonly string[] {
   try {
     const all = Object.values(networkInterfaces()).flatMap((ofInterface) => ofInterface ?? []);
     const routed = all.filter(({ internal, address }) => !internal && !address.startsWith('fe80:'));
     return routed.slice(0, LIMITS.machineAddresses).map(({ address }) => address);
   } catch {
-    // Some sandboxes forbid the question.
+    // Some sandboxes forbid listing the network interfaces.
     return [];
   }
 }

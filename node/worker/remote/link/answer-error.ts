@@ -7,7 +7,9 @@ export const ANSWER_BYTES_MAX = 64 * 1024;
 
 const problem = z.object({ code: z.string(), detail: z.string() });
 
-/** A proxy has answered instead of a member. Even a 403 or 404 may pass, as while an ingress is being replaced. */
+/**
+ * A proxy has answered instead of a member. Even a 403 or 404 may be temporary, as while an ingress is being replaced.
+ */
 export class ProxyRefusal extends Fault {
   readonly status: number;
 
@@ -17,7 +19,10 @@ export class ProxyRefusal extends Fault {
   }
 }
 
-/** Why a request failed. Only a member's own refusal is a `Rejection`: the page of a proxy says nothing about it. */
+/**
+ * Returns why a request failed. Only a member's own refusal is a `Rejection`, because the page of a proxy says nothing
+ * about the request.
+ */
 export async function answerError(answer: HttpAnswer): Promise<Rejection | Fault> {
   try {
     const { code, detail } = problem.parse(JSON.parse((await answer.bytes(ANSWER_BYTES_MAX)).toString()));

@@ -15,14 +15,17 @@ import { answerError, ProxyRefusal } from './answer-error.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
 
 export const RECONNECT = { minMs: 250, maxMs: 3_000 } as const;
-/** A silent connection is given up 4 s before a lease of the default length ends. These attempts fit into that time. */
+/**
+ * The first attempts to reconnect. A silent connection is given up 4 s before a lease of the default length ends, and
+ * these attempts fit into that time.
+ */
 const QUICK = { attempts: 8, everyMs: 500 } as const;
 /** How long a connection that has opened second is kept. */
 const SPARE_MS = 2_000;
 
 export interface DialerDependencies<Opened> {
   readonly addresses: Pick<MemberAddresses, 'current' | 'failed' | 'use'>;
-  /** It must end within a limited time, and when the signal aborts. */
+  /** Opens a connection. The call must end within a limited time, and when the signal aborts. */
   readonly open: (address: MemberAddress) => Promise<Opened>;
   readonly failed: (error: Failure) => void;
   readonly signal: AbortSignal;
@@ -30,7 +33,8 @@ export interface DialerDependencies<Opened> {
 
 /**
  * Opens the connections of a session. An attempt does not wait for the previous one, because a load balancer may have
- * led that to a dead member. Those that lose are not cancelled: at a slow member, a later one replaces the winner.
+ * led that to a dead member. Attempts that lose the race are not cancelled: if the winner's member is slow, a later
+ * connection replaces it.
  */
 export class Dialer<Opened extends Pick<Connection, 'signal' | 'close'>> {
   readonly #dependencies: DialerDependencies<Opened>;
@@ -52,21 +56,28 @@ export class Dialer<Opened extends Pick<Connection, 'signal' | 'close'>> {
     return this.#pending + this.#unused.size > 0;
   }
 
-  /** To be called after a connection that has worked. The workers of a member that has failed do not return together. */
+  /**
+   * Resets the backoff after a connection that has worked. The next attempt comes at a random time, so that the workers
+   * of a failed member do not return together.
+   */
   reset(): void {
     this.#backoff.reset();
     this.#attempts = 0;
     this.#attemptAt = performance.now() + Math.random() * QUICK.everyMs;
   }
 
-  /** Returns the next connection that opens, and makes its address the current one. Null: the signal has aborted. */
+  /**
+   * Returns the next connection that opens, and makes its address the current one. Returns null once the signal has
+   * aborted.
+   */
   async next(): Promise<Opened | null> {
     const { addresses, signal } = this.#dependencies;
     while (!signal.aborted) {
       for (const [connection, address] of this.#unused) {
         this.#unused.delete(connection);
         if (connection.signal.aborted) continue;
-        addresses.use((this.#last = address));
+        this.#last = address;
+        addresses.use(address);
         return connection;
       }
       this.#opened = Promise.withResolvers();
@@ -82,7 +93,8 @@ export class Dialer<Opened extends Pick<Connection, 'signal' | 'close'>> {
     this.#attemptAt =
       performance.now() + (isQuick ? withJitter(QUICK.everyMs, Math.random) : this.#backoff.nextDelayMs());
     if (this.#last !== null) addresses.failed(this.#last);
-    const address = (this.#last = addresses.current);
+    const address = addresses.current;
+    this.#last = address;
     this.#pending += 1;
     try {
       const connection = await open(address);
@@ -104,7 +116,7 @@ export class Dialer<Opened extends Pick<Connection, 'signal' | 'close'>> {
 }
 
 const HANDSHAKE_MS = 10_000;
-/** A proxy may ask for a pause that is longer than a lease. */
+/** The longest pause after a busy answer. A proxy may ask for one that is longer than a lease. */
 const RETURN_MS_MAX = 4_000;
 
 /** The member admits no further session now, and has said when to return. */

@@ -7,18 +7,21 @@ import { proxyFor } from '../../../platform/http/proxy-for.ts';
 import { ProxyRefusal } from './answer-error.ts';
 
 export interface AddressOptions {
-  /** At least one, each as `baseUrl` returns it. */
+  /** The URLs of members, at least one, each as `baseUrl` returns it. */
   readonly urls: readonly string[];
   /** The certificates that members are checked with, in PEM. Default: those of the system. */
   readonly ca?: string | undefined;
-  /** For the proxy variables. */
+  /** The environment, from which the proxy variables are read. */
   readonly env: NodeJS.ProcessEnv;
 }
 
 /** A request fails when the member neither sends nor receives anything for this long. */
 const STALL_MS = 60_000;
 const CONNECT_MS = 5_000;
-/** Load balancers close idle connections after a minute or so, and a request that crosses the close fails. */
+/**
+ * How long an idle connection is kept. Load balancers close one after a minute or so, and a request that crosses the
+ * close fails.
+ */
 const IDLE_MS = 20_000;
 
 /** A member, or a load balancer in front of several. */
@@ -50,7 +53,10 @@ export class MemberAddress {
     return this.#transport.open(this.#url, this.#withPrefix(path), head);
   }
 
-  /** Returns the answer whatever its status. @throws Fault `peerUnreachable`, also when the signal aborts */
+  /**
+   * Sends a request, and returns the answer whatever its status.
+   * @throws Fault `peerUnreachable`, also when the signal aborts
+   */
   async send(path: string, request: HttpRequest): Promise<HttpAnswer> {
     try {
       return await this.#transport.send(new URL(this.#url.origin + this.#withPrefix(path)), request);
@@ -93,7 +99,7 @@ export class MemberAddresses implements Disposable {
     return address;
   }
 
-  /** All, beginning with the current one. */
+  /** All addresses, beginning with the current one. */
   get inOrder(): readonly MemberAddress[] {
     return [...this.#all.slice(this.#at), ...this.#all.slice(0, this.#at)];
   }

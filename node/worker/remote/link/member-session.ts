@@ -11,28 +11,32 @@ import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
 
 /** A connection that ends sooner counts as a failed attempt. */
 const STABLE_MS = 2_000;
-/** A late request of the worker itself can replace its session once. */
+/**
+ * The number of times in a row that a session must be replaced before a copy of the worker is assumed. A late request
+ * of the worker itself can replace its session once.
+ */
 const REPLACEMENTS_MAX = 3;
 /**
- * A member that is cut off accepts a connection, but does not answer. While a lease runs out, the wait is short at first,
- * and doubles in case all members are slow. Two greetings must not overlap, because each starts a feed of assignments.
+ * The time limits of `hello`. A member that is cut off accepts a connection, but does not answer. While a lease runs
+ * out, the wait is short at first, and doubles in case all members are slow. Two greetings must not overlap, because
+ * each starts a feed of assignments.
  */
 const HELLO = { minMs: 750, maxMs: 10_000 };
 const WAIT_MS = 10_000;
-/** Renewals find a dead connection sooner. This is for a worker that sends none. */
+/** The time between pings, for a worker that sends no renewals. Renewals find a dead connection sooner. */
 const PING_MS = 20_000;
 
 export interface SessionDependencies {
   readonly addresses: MemberAddresses;
   readonly logger: Logger;
-  /** The highest log index of the assignments that the worker has seen. */
+  /** Returns the highest log index of the assignments that the worker has seen. */
   readonly index: () => number;
 }
 
 export interface SessionOptions {
-  /** The worker's own. */
+  /** The worker's own credential. */
   readonly token: string;
-  /** As in `PLACES_HEADER`. Absent: the cluster does not check for copies. */
+  /** The worker's places, as in `PLACES_HEADER`. If absent, the cluster does not check for copies. */
   readonly places?: readonly string[];
   /** The session ends after this time without a connection. */
   readonly unreachableMs: number;
@@ -43,7 +47,7 @@ export interface SessionOptions {
  * Calls and streams fail with their connection, and their callers decide whether to repeat them.
  */
 export class MemberSession {
-  /** For the messages of every connection. */
+  /** The handlers for the messages of every connection. */
   readonly handlers = new Handlers<null>();
   readonly #dependencies: SessionDependencies;
   readonly #options: SessionOptions;
@@ -51,7 +55,7 @@ export class MemberSession {
   readonly #ended = Promise.withResolvers<Failure>();
   readonly #welcome = Promise.withResolvers<Welcome>();
   #next = Promise.withResolvers<Connection>();
-  /** It includes the time before the answer to `hello`. */
+  /** The latest connection, even if `hello` has not been answered on it yet. */
   #open: Connection | null = null;
   #current: Connection | null = null;
   #isRemoved = false;
@@ -69,17 +73,23 @@ export class MemberSession {
     return this.#ended.promise;
   }
 
-  /** The latest answer of a member is that the credential has ended. `ended` waits until a new connection confirms that. */
+  /**
+   * Whether the latest answer of a member is that the credential has ended. `ended` waits until a new connection
+   * confirms that.
+   */
   get isRemoved(): boolean {
     return this.#isRemoved;
   }
 
-  /** Null between two connections. */
+  /** The connection in use, or null between two connections. */
   get current(): Connection | null {
     return this.#current?.signal.aborted === false ? this.#current : null;
   }
 
-  /** Resolves with the first connection. @throws what `ended` resolves with */
+  /**
+   * Starts the session, and resolves with the first member's welcome.
+   * @throws what `ended` resolves with
+   */
   async start(): Promise<Welcome> {
     void this.#run();
     const first = await Promise.race([this.#welcome.promise, this.ended]);
