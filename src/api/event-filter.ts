@@ -14,9 +14,9 @@ export interface EventFilter {
   readonly parent?: JobId | undefined;
   readonly testRun?: string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** The job changed to one of these states. */
+  /** Selects jobs that changed to one of these states. */
   readonly states?: ReadonlySet<JobState> | undefined;
-  /** Whether the reader may see what is in a project. Absent: it may see all. */
+  /** Returns whether the reader may see the contents of a project. If this is absent, the reader may see all. */
   readonly sees?: (project: string) => boolean;
 }
 
@@ -25,8 +25,10 @@ type LayerFilters = {
 };
 
 /**
- * A filter for jobs excludes events of other kinds, except those of groups, which have a project, labels and an id too.
- * Of a deleted job or group only the id is known, so it matches a filter by that id alone.
+ * Returns whether a change passes a reader's filter.
+ *
+ * A filter on fields of jobs excludes events of other kinds, except those of groups, which also have a project, labels
+ * and an id. A deleted job or group is known only by its id, so it matches no filter on another field.
  */
 export function matchesEvent(change: KeptChange, filter: EventFilter, layers: LayerFilters): boolean {
   if (!filter.kinds.has(kindOf(change))) return false;
@@ -52,7 +54,7 @@ function matchesInLayer(change: LayerChange, filter: EventFilter, layers: LayerF
   return layers[change.kind]?.matches(change, filter) ?? false;
 }
 
-/** @param owner the project of the job; null: it is not known */
+/** @param owner the project of the job, or null if it is not known */
 function matchesPurged(
   owner: string | null,
   { project, queue, group, parent, labels, states, sees }: EventFilter,
@@ -85,7 +87,7 @@ function matchesGroup(group: Group | null, filter: EventFilter): boolean {
   );
 }
 
-/** Whether the reader has asked for anything more specific than kinds. */
+/** Returns whether the reader has asked for anything more specific than kinds of events. */
 export function narrowsToJobs({ kinds: _kinds, sees: _sees, ...narrowing }: EventFilter): boolean {
   return Object.values(narrowing).some((wanted) => wanted !== undefined);
 }

@@ -6,7 +6,7 @@ import type { LayerEventKind } from './views/event-view.ts';
 
 /** The part of a layer that belongs to the documented HTTP API. */
 export interface ApiLayer {
-  /** One without a `command` or an `answer` needs a handler from the layer. */
+  /** The layer must provide a handler for each endpoint that has neither a `command` nor an `answer`. */
   readonly endpoints: readonly NamedEndpoint[];
   readonly events?: LayerEventRules;
 }
@@ -15,9 +15,12 @@ export type LayerEventRules = { readonly [Kind in LayerEventKind]?: EventRules<K
 
 /** How `GET /v1/events` serves one kind of the changes that the tables of a layer report. */
 export interface EventRules<Kind extends LayerEventKind> {
-  /** The changed object, or null if it was deleted. The event has it in the field that is named after the kind. */
+  /** Returns the changed object, or null if it was deleted. The event carries it in the field named after the kind. */
   view(change: ChangeOf<Kind>): object | null;
-  /** The reader has `jobs:read` in some project, so this must check the project of the object with `filter.sees`. */
+  /**
+   * Returns whether the change passes the filter. The reader is only known to have `jobs:read` in some project, so this
+   * must check the project of the object with `filter.sees`.
+   */
   matches(change: ChangeOf<Kind>, filter: EventFilter): boolean;
 }
 

@@ -116,6 +116,10 @@ export const exportKeys = endpoint({
   },
 });
 
+/**
+ * Returns the view of the schedule for backups.
+ * @throws Rejection `notFound` if the cluster has no schedule
+ */
 export function backupScheduleIn(state: ClusterState): BackupScheduleView {
   const view = toBackupScheduleView(state);
   if (view === null) throw new Rejection('notFound', 'the cluster has no schedule for backups');

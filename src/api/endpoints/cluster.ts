@@ -59,14 +59,14 @@ const newMachine = z.strictObject({
     .describe('How long the join token is valid. Default: 1h.'),
 });
 
-/** With an id, changes the role of that member. Without one, invites a new machine. */
+/** Changes the role of a member if the body has an id, and otherwise invites a new machine. */
 export const addMember = endpoint({
   method: 'POST',
   path: '/v1/cluster/members',
   scope: 'cluster:write',
   summary: 'Change the role of a member, or create a single-use join token for a new machine',
   body: jsonBody(z.union([memberRole, newMachine]), {
-    // A union's own errors name no field.
+    // The errors of a union name no field, so the body is checked against the one schema that applies.
     check: (value) => (hasId(value) ? checkInput(memberRole, value) : checkInput(newMachine, value)),
   }),
   responses: {

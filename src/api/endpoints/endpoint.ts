@@ -10,7 +10,7 @@ import type { ClusterState, Command, CommandResult, Idempotency } from '../../st
 import type { Wire } from '../fields/wire.ts';
 import type { RunnerView } from '../views/runner-view.ts';
 
-/** PROPFIND belongs to WebDAV, and is only for the protocols of other systems. */
+/** An HTTP method. PROPFIND belongs to WebDAV, and is used only for the protocols of other systems. */
 export type Method = 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | 'PROPFIND';
 
 /** What the client may send as a body, and who reads it. */
@@ -18,29 +18,37 @@ export type BodyRule<Body extends z.ZodType = z.ZodType> =
   | {
       readonly kind: 'json';
       readonly schema: Body;
-      /** Replaces the schema's own check. @throws Rejection */
+      /**
+       * Validates the body in place of the schema.
+       * @throws Rejection if the body is invalid
+       */
       readonly check?: (value: unknown) => z.output<Body>;
       readonly maxBytes: { readonly name: string; readonly value: number };
       /**
-       * `orUntyped` accepts JSON too when the client named no type or the one that curl puts on `-d` by default. A
-       * browser can send those across sites without asking; the guard's Origin check prevents that.
+       * The accepted content types. `orUntyped` also accepts JSON if the client named no type, or the one that curl
+       * uses for `-d` by default. A browser can send such requests across sites without a preflight request, so the
+       * guard checks their Origin.
        */
       readonly types: 'json' | 'orUntyped';
     }
-  /** The handler reads it as it arrives. `types` is null where any type is accepted, and `content` for plain bytes. */
+  /**
+   * A body that the handler reads as it arrives. `types` is null if any content type is accepted, and `content` is null
+   * for plain bytes.
+   */
   | { readonly kind: 'stream'; readonly types: readonly string[] | null; readonly content: z.ZodType | null };
 
+/** The description of one response in the OpenAPI document. */
 export interface ResponseDoc {
   readonly description: string;
-  /** JSON when left out. */
+  /** The media type of the response. Default: JSON. */
   readonly mediaType?: string;
   readonly schema?: z.ZodType;
-  /** The type of the bytes that a parameter of the request asks for instead. */
+  /** The media type of another form of the response, which a parameter of the request selects. */
   readonly otherMediaType?: string;
 }
 export type Responses = Readonly<Record<number, ResponseDoc>>;
 
-/** A request that was checked. A part without a schema is undefined. */
+/** The validated parts of a request. A part without a schema is undefined. */
 export interface EndpointInput<Params, Query, Body> {
   readonly params: Params;
   readonly query: Query;
@@ -53,7 +61,8 @@ export interface CommandContext {
   /** A new UUID, which sorts by its creation time. */
   readonly newId: () => string;
   /**
-   * Null unless the client sent an Idempotency-Key. `request` distinguishes a repetition from another request with that key.
+   * Returns null unless the client sent an Idempotency-Key. `request` distinguishes a repetition from another request
+   * with the same key.
    */
   readonly idempotencyOf: (request: unknown) => Idempotency | null;
   /** Encrypts the value of a secret, so that the log does not contain it. */
@@ -64,16 +73,16 @@ export interface CommandContext {
 export interface StateMoment {
   /** The log index of the state. */
   readonly index: number;
-  /** What a machine itself last reported by gossip; null when there is no recent report. */
+  /** Returns the load that a machine last reported by gossip, or null if there is no recent report. */
   readonly loadOf: (runner: NodeId) => RunnerView['load'];
-  /** What apply decided about the command; there is none for an endpoint that only reads. */
+  /** The result of applying the command. An endpoint that only reads has none. */
   readonly result: Extract<CommandResult, { readonly ok: true }>;
   /** Whether the caller has the scope of the endpoint in a project. */
   readonly sees: (project: string) => boolean;
   /** Whether the caller has the scope `admin`. */
   readonly isAdmin?: boolean;
   readonly rights?: Rights & Pick<Identity, 'isUnprotectedJob'>;
-  /** By the clock of this node. */
+  /** The current time by the clock of this node. */
   readonly now?: Timestamp;
 }
 
@@ -81,9 +90,9 @@ export interface StateMoment {
  * One endpoint of the HTTP API. The server's route, the types of the client and the OpenAPI document are derived from
  * it.
  *
- * Where `command` or `answer` is given, the server needs no handler for it: it proposes the command, throws the reason
- * if apply refused it, and answers with what `answer` reads from the state, or with 204 when there is no `answer`. An
- * endpoint without a command reads the newest state, unless its query has `consistency=stale`.
+ * If an endpoint has `command` or `answer`, the server needs no handler for it. The server proposes the command, and
+ * throws the reason if apply refused it. It then responds with what `answer` reads from the state, or with 204 if there
+ * is no `answer`. An endpoint without a command reads the newest state, unless its query has `consistency=stale`.
  */
 export interface Endpoint<
   Verb extends Method = Method,
@@ -94,14 +103,18 @@ export interface Endpoint<
   Answers extends Responses = Responses,
 > {
   readonly method: Verb;
-  /** With `:name` for parameters, and `*` at the end for the rest of the path. */
+  /** The path, with `:name` for parameters, and `*` at the end for the rest of the path. */
   readonly path: Path;
-  /** `public`: no token is needed. `anyToken`: every authenticated caller. */
+  /** The scope that the caller needs. `public` needs no token, and `anyToken` admits every authenticated caller. */
   readonly scope: Scope | 'public' | 'anyToken';
   /**
-   * What a job may use it for with its token: to create something, or for the job or group of its own that `:id` names.
-   * Left out: for nothing. `handler`: the handler itself checks that. `project`: only a job with access to its project
-   * may use it, and then as a token that is limited to that project. Its command needs a `permitJob` too.
+   * How a job may use the endpoint with its job token. If this is absent, it may not use the endpoint at all.
+   * - `new`: to create something.
+   * - `job`, `group`: for its own job or group, which `:id` names.
+   * - `handler`: as far as the handler allows, which checks this itself.
+   * - `project`: only if the job has access to its project, and then like a token that is limited to that project.
+   *
+   * The command of the endpoint also needs a `permitJob`.
    */
   readonly own?: 'new' | 'job' | 'group' | 'handler' | 'project';
   /**
@@ -113,15 +126,22 @@ export interface Endpoint<
   readonly summary: string;
   readonly params?: Params;
   readonly query?: Query;
-  /** Request headers that it reads. */
+  /** The request headers that the endpoint reads. */
   readonly headers?: z.ZodObject;
   readonly body?: BodyRule<Body>;
-  /** By status; errors are the same for every endpoint. With both 200 and 201, 201 means that something was created. */
+  /**
+   * The responses by status, without the errors, which are the same for every endpoint. If there are both 200 and 201,
+   * 201 means that something was created.
+   */
   readonly responses: Answers;
+  /** Returns the log command that the server proposes for the request. */
   command?(input: CheckedInput<Params, Query, Body>, context: CommandContext): Command;
-  /** @throws Rejection if the object does not exist */
+  /**
+   * Reads the body of the response from the state.
+   * @throws Rejection if the object does not exist
+   */
   answer?(state: ClusterState, input: CheckedInput<Params, Query, Body>, moment: StateMoment): AnswerBody<Answers>;
-  /** The path of the created object. */
+  /** Returns the path of the created object. */
   location?(answer: AnswerBody<Answers>): string;
 }
 
@@ -131,7 +151,7 @@ type CheckedInput<Params extends z.ZodType, Query extends z.ZodType, Body extend
   z.output<Body>
 >;
 
-/** JSON by the schemas of its responses; undefined where there is no content. */
+/** The JSON body that the schemas of the responses describe, or undefined for a response without content. */
 export type AnswerBody<Answers extends Responses> = Responses extends Answers
   ? unknown
   : {
@@ -140,7 +160,7 @@ export type AnswerBody<Answers extends Responses> = Responses extends Answers
         : undefined;
     }[keyof Answers];
 
-/** Keeps the types of all its parts. */
+/** Defines an endpoint. It returns its argument, and exists so that the exact types of all parts are inferred. */
 export function endpoint<
   const Verb extends Method,
   const Path extends string,
@@ -152,7 +172,7 @@ export function endpoint<
   return definition;
 }
 
-/** A body of JSON, of at most `bodyBytes` unless another limit is named. */
+/** Describes a JSON body of at most `bodyBytes`, unless another limit is named. */
 export function jsonBody<Schema extends z.ZodType>(
   schema: Schema,
   {

@@ -2,7 +2,7 @@ import { endpoint } from './endpoint.ts';
 import { EXEC_PROTOCOL, TOKEN_PROTOCOL_PREFIX } from '../views/exec-messages.ts';
 import { jobParams } from '../fields/fields.ts';
 
-/** Tokens of jobs may not use it: their secrets are not for other jobs. */
+/** A job's token may use this endpoint only if the job has access to its project, because it exposes secrets. */
 export const execInJob = endpoint({
   method: 'GET',
   path: '/v1/jobs/:id/exec',

@@ -1,4 +1,4 @@
-/** Reads one record beyond the page, to find out whether another page follows. */
+/** Returns the first `limit` records as a page. Reads one more record to find out whether another page follows. */
 export function firstPage<Value, View>(
   records: IteratorObject<Value, undefined>,
   limit: number,

@@ -84,6 +84,7 @@ export const listGroups = endpoint({
   responses: { 200: { description: 'One page of the list.', schema: pageSchema(groupView) } },
 });
 
+/** Describes how to find the groups that a query of `listGroups` selects and that the caller may see. */
 export function groupListing(
   { groups: { by } }: ClusterState,
   { cursor, search }: z.output<NonNullable<typeof listGroups.query>>,
@@ -167,7 +168,10 @@ export const waitForGroup = endpoint({
   responses: { 200: { description: 'The group, finished or as it was at the timeout.', schema: groupView } },
 });
 
-/** @throws Rejection `unknownGroup` */
+/**
+ * Returns the group with this id.
+ * @throws Rejection `unknownGroup`
+ */
 export function findGroup({ groups }: ClusterState, id: GroupId | undefined): Group {
   const found = id === undefined ? undefined : groups.get(id);
   if (found === undefined) throw new Rejection('unknownGroup', `no group has the id ${id ?? ''}`);

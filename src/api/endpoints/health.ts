@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { readiness } from '../views/cluster-view.ts';
 import { endpoint } from './endpoint.ts';
 
-/** The state of one node. */
+/** These endpoints report the state of one node. */
 
 export const checkHealth = endpoint({
   method: 'GET',

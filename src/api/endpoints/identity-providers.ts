@@ -61,7 +61,7 @@ export const deleteIdentityProvider = endpoint({
 const loginProvider = z.object({ name: z.string(), issuer: z.string(), ...loginView.shape });
 export type LoginProvider = z.output<typeof loginProvider>;
 
-/** For `quorate login`, which has no token yet. */
+/** `quorate login` calls this endpoint before it has a token, so it is public. */
 export const listLogins = endpoint({
   method: 'GET',
   path: '/v1/login',

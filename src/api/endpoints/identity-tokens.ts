@@ -3,7 +3,7 @@ import { shortText } from '../../base/fields.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { time } from '../fields/fields.ts';
 
-/** The identity of jobs towards other systems, by OpenID Connect. */
+/** These endpoints let jobs prove their identity to other systems with OpenID Connect. */
 
 export const createIdentityToken = endpoint({
   method: 'POST',

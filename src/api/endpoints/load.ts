@@ -45,6 +45,7 @@ export const listRunnerLoads = endpoint({
   answer(state, { query: { limit = Infinity, cursor = '' } }) {
     const rest = [...state.runners.values()].filter(({ id }) => id > cursor).sort((a, b) => (a.id < b.id ? -1 : 1));
     const items = rest.slice(0, limit).map((runner) => toRunnerSummary(state, runner));
-    return { items, nextCursor: rest.length > limit ? (items.at(-1)?.id ?? null) : null };
+    const hasMore = rest.length > limit;
+    return { items, nextCursor: hasMore ? (items.at(-1)?.id ?? null) : null };
   },
 });

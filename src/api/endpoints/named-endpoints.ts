@@ -5,7 +5,7 @@ export interface NamedEndpoint extends Endpoint {
   readonly name: string;
 }
 
-/** The endpoints among the exports of these files. */
+/** Returns the endpoints among the exports of these modules, each with the name of its export. */
 export function namedEndpoints(files: readonly object[]): readonly NamedEndpoint[] {
   return files
     .flatMap((file): [string, unknown][] => Object.entries(file))

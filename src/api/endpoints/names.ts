@@ -19,7 +19,10 @@ import { endpoint, jsonBody } from './endpoint.ts';
 import { firstPage } from './first-page.ts';
 
 const space = nameSpace.describe('The kind of name, such as `cache`.');
-/** The names of images depend on each other. */
+/**
+ * A space whose names may be changed directly. The spaces of images are excluded, because their names depend on each
+ * other.
+ */
 const ownSpace = space
   .refine(
     (text) => !REGISTRY_SPACES.includes(text),
@@ -118,7 +121,7 @@ export const deleteName = endpoint({
   responses: { 204: { description: 'The name was deleted.' } },
 });
 
-/** Yields in order the names that begin with that of `prefix` and follow `cursor`. */
+/** Yields, in order, the names that begin with the name of `prefix` and come after `cursor`. */
 function* namesAfter(
   { by }: ClusterState['names'],
   prefix: NameReference,
@@ -126,7 +129,7 @@ function* namesAfter(
 ): Generator<ContentName, undefined> {
   const start = nameKey(prefix);
   const last = nameKey({ ...prefix, name: cursor });
-  for (const name of by.project.of(prefix.project).from((one) => nameKey(one) < start || nameKey(one) <= last)) {
+  for (const name of by.project.of(prefix.project).from((other) => nameKey(other) < start || nameKey(other) <= last)) {
     if (!nameKey(name).startsWith(start)) return;
     yield name;
   }

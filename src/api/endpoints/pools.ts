@@ -32,10 +32,10 @@ export const listPools = endpoint({
   responses: { 200: { description: 'The pools.', schema: pageSchema(poolView) } },
   answer(state, { query }, moment) {
     const { rights = NO_RIGHTS, now = 0 } = moment;
-    const names = [...state.pools.values()].filter((one) => seesPool(rights, one)).map(({ name }) => name);
+    const names = [...state.pools.values()].filter((candidate) => seesPool(rights, candidate)).map(({ name }) => name);
     const machines = Map.groupBy(state.machines.values(), (machine) => machine.pool);
     return paginateNames(names.sort(), query, (name) =>
-      toPoolView(find(state, name, rights), machines.get(name) ?? [], rights, now),
+      toPoolView(findPool(state, name, rights), machines.get(name) ?? [], rights, now),
     );
   },
 });
@@ -49,7 +49,7 @@ export const getPool = endpoint({
   params,
   query: readQuery,
   responses: pool,
-  answer: (state, { params: { name } }, moment) => readPool(state, find(state, name, moment.rights), moment),
+  answer: (state, { params: { name } }, moment) => readPool(state, findPool(state, name, moment.rights), moment),
 });
 
 export const listMachines = endpoint({
@@ -62,8 +62,8 @@ export const listMachines = endpoint({
   query: namesQuery,
   responses: { 200: { description: 'The machines.', schema: pageSchema(busyMachineView) } },
   answer(state, { params: { name }, query }, { rights }) {
-    const names = machinesOf(state, find(state, name, rights).name).map((machine) => machine.name);
-    const { items, nextCursor } = paginateNames(names, query, (one) => state.machines.get(one));
+    const names = machinesOf(state, findPool(state, name, rights).name).map((machine) => machine.name);
+    const { items, nextCursor } = paginateNames(names, query, (machineName) => state.machines.get(machineName));
     return { items: items.flatMap((machine) => (machine ? [toMachineView(state, machine)] : [])), nextCursor };
   },
 });
@@ -75,7 +75,7 @@ export const setPool = endpoint({
   summary: 'Create a pool, or replace all its settings',
   params,
   query: changeQuery,
-  // The command checks it, because it also needs the body without the defaults.
+  // The command validates the body, because it also needs the body as it was written, without the defaults.
   body: jsonBody(poolFileSchema, { limit: 'specBytes', check: (value) => value as PoolFile }),
   responses: { ...pool, 201: { description: 'The new pool.', schema: poolView } },
   command: ({ params: { name }, query: { ifIndex }, body }, { clusterHas }) => ({
@@ -85,7 +85,7 @@ export const setPool = endpoint({
     ...(clusterHas('writtenPoolSettings') && { written: JSON.stringify(body) }),
     ...(ifIndex !== undefined && { ifIndex }),
   }),
-  answer: changed,
+  answer: readChangedPool,
 });
 
 export const poolCheck = z.object({
@@ -112,7 +112,7 @@ export const pausePool = endpoint({
   params,
   responses: pool,
   command: ({ params: { name } }) => ({ kind: 'pausePool', name, mode: 'pause' }),
-  answer: changed,
+  answer: readChangedPool,
 });
 
 export const resumePool = endpoint({
@@ -123,7 +123,7 @@ export const resumePool = endpoint({
   params,
   responses: pool,
   command: ({ params: { name } }) => ({ kind: 'pausePool', name, mode: 'resume' }),
-  answer: changed,
+  answer: readChangedPool,
 });
 
 export const deletePool = endpoint({
@@ -144,20 +144,26 @@ export const deletePool = endpoint({
   command: ({ params: { name }, query: { force } }) => ({ kind: 'deletePool', name, ...(force && { force }) }),
 });
 
-/** @throws Rejection `notFound`, also for a pool of other projects */
-function find({ pools }: ClusterState, name: string, rights = NO_RIGHTS): Pool {
+/**
+ * Returns the pool with this name.
+ * @throws Rejection `notFound`, also if the pool serves only projects that the caller cannot see
+ */
+function findPool({ pools }: ClusterState, name: string, rights = NO_RIGHTS): Pool {
   const found = pools.get(name);
   if (found === undefined || !seesPool(rights, found)) throw new Rejection('notFound', `there is no pool ${name}`);
   return found;
 }
 
-/** The scope to change a pool is one of the whole cluster, and need not come with `jobs:read`. */
-function changed(
+/**
+ * Returns the view of a pool after a change. The lookup ignores the caller's projects: the scope to change a pool
+ * applies to the whole cluster, and the caller need not also have `jobs:read`.
+ */
+function readChangedPool(
   state: ClusterState,
   { params: { name } }: { readonly params: { readonly name: string } },
   moment: StateMoment,
 ): PoolView {
-  return readPool(state, find(state, name, { scopes: ['jobs:read'] }), moment);
+  return readPool(state, findPool(state, name, { scopes: ['jobs:read'] }), moment);
 }
 
 function readPool(state: ClusterState, found: Pool, { rights = NO_RIGHTS, now = 0 }: StateMoment): PoolView {

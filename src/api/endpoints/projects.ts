@@ -22,7 +22,7 @@ const project = { 200: { description: 'The project.', schema: projectView } };
 
 const size = resourcesSchema.shape.memory.unwrap();
 
-/** Omitted fields are unchanged. */
+/** The body that changes the settings of a project. Omitted fields are unchanged. */
 export const projectBody = z.strictObject({
   weight: z
     .int()
@@ -69,7 +69,7 @@ export const getProject = endpoint({
   query: readQuery,
   responses: project,
   answer(state, { params: { name } }, { sees }) {
-    // Any name is that of a project, so this does not say whether anybody uses it.
+    // Every name is a valid project, so this refusal does not reveal whether the project is in use.
     if (!sees(name)) throw new Rejection('forbidden', 'this needs the scope jobs:read in that project');
     return toProjectView(state, name);
   },

@@ -17,7 +17,7 @@ import { endpoint, jsonBody } from './endpoint.ts';
 
 const queue = { 200: { description: 'The queue.', schema: queueView } };
 
-/** Omitted fields are unchanged. */
+/** The body that changes the settings of a queue. Omitted fields are unchanged. */
 export const queueBody = z.strictObject({
   weight: z
     .int()

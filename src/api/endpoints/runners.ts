@@ -27,10 +27,10 @@ export const listRunners = endpoint({
   }),
   responses: { 200: { description: 'The runners.', schema: pageSchema(runnerView) } },
   answer: (state, { query: { limit = Infinity, cursor, pool, id } }, moment) => {
-    const isWanted = (one: RunnerRecord): boolean =>
-      (pool === undefined || one.labels[POOL_LABEL] === pool) && (id === undefined || one.id === id);
-    const ids = [...state.runners.values()].filter(isWanted).map((one) => one.id);
-    return paginateNames(ids.sort(), { limit, cursor }, (one) => readRunner(state, one as NodeId, moment));
+    const isWanted = (record: RunnerRecord): boolean =>
+      (pool === undefined || record.labels[POOL_LABEL] === pool) && (id === undefined || record.id === id);
+    const ids = [...state.runners.values()].filter(isWanted).map((record) => record.id);
+    return paginateNames(ids.sort(), { limit, cursor }, (runnerId) => readRunner(state, runnerId as NodeId, moment));
   },
 });
 
@@ -56,7 +56,10 @@ export const undrainRunner = endpoint({
   answer: (state, { params }, moment) => readRunner(state, params.id, moment),
 });
 
-/** @throws Rejection `notFound` */
+/**
+ * Returns the view of the runner with this id.
+ * @throws Rejection `notFound`
+ */
 function readRunner(state: ClusterState, id: NodeId, { loadOf }: StateMoment): RunnerView {
   const found = state.runners.get(id);
   if (found === undefined) throw new Rejection('notFound', `no runner has the id ${id}`);

@@ -23,7 +23,7 @@ import { endpoint, jsonBody } from './endpoint.ts';
 
 const DEFAULT_TIME_ZONE = 'UTC';
 const DEFAULT_CATCH_UP_MS = 60 * 60 * 1000;
-/** Committing an entry of the log takes some time. */
+/** The lower bound of `catchUp`. Every firing is slightly late, because committing a log entry takes some time. */
 const CATCH_UP_MIN_MS = 1000;
 
 const schedule = { 200: { description: 'The schedule.', schema: scheduleView } };
@@ -48,7 +48,7 @@ const settings = {
 const projectQuery = z.strictObject({ project: projectOfName });
 const cursor = z
   .string()
-  .refine((given) => given.split(' ', 3).every((part, at) => at < 2 && identifier.safeParse(part).success), {
+  .refine((given) => given.split(' ', 3).every((part, index) => index < 2 && identifier.safeParse(part).success), {
     message: 'must be the `nextCursor` of the previous page',
   })
   .optional()
@@ -130,7 +130,7 @@ export const triggerSchedule = endpoint({
   responses: { 200: { description: 'The firing, with the id of its job.', schema: firingView } },
 });
 
-/** Converts the fields that the client sent. */
+/** Converts the fields that the client sent to settings of a schedule. Omitted fields stay absent. */
 export function toSettings({
   cron,
   timeZone,
@@ -159,7 +159,10 @@ export const DEFAULT_SETTINGS = {
 /** Fields that make sense only for a single job. */
 const SINGLE_JOB_FIELDS = ['parent', 'awaitedBy', 'detach', 'dependsOn', 'notBefore'] as const;
 
-/** The spec is checked as that of any job, and its fields are named below `spec`. */
+/**
+ * Validates a body that may contain a job spec. The spec is checked like that of any job, and errors name its fields
+ * with the prefix `spec.`.
+ */
 function checkWithSpec<Schema extends z.ZodType>(schema: Schema, value: unknown): z.output<Schema> {
   const { spec, ...rest } = (typeof value === 'object' && value !== null ? value : {}) as { readonly spec?: unknown };
   if (spec === undefined) return checkInput(schema, value);
@@ -170,9 +173,9 @@ function checkWithSpec<Schema extends z.ZodType>(schema: Schema, value: unknown)
 function checkSpec(value: unknown): JobSpec {
   try {
     const spec = checkJobSpec(value);
-    const once = SINGLE_JOB_FIELDS.find((field) => spec[field] !== undefined);
-    if (once === undefined) return spec;
-    throw new Rejection('invalidRequest', `${once}: the job of a schedule cannot have this field`, { field: once });
+    const field = SINGLE_JOB_FIELDS.find((name) => spec[name] !== undefined);
+    if (field === undefined) return spec;
+    throw new Rejection('invalidRequest', `${field}: the job of a schedule cannot have this field`, { field });
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
     const { field } = error.details;

@@ -7,7 +7,7 @@ import { consistency, pageSchema, projectField as project } from '../fields/fiel
 import { secretView, toSecretView } from '../views/secret-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 
-/** No response contains a value. */
+/** No response about secrets contains their values. */
 export const listSecrets = endpoint({
   method: 'GET',
   path: '/v1/secrets',

@@ -4,7 +4,7 @@ import { endpoint, jsonBody } from './endpoint.ts';
 import type { Wire } from '../fields/wire.ts';
 import { callerView } from '../views/token-view.ts';
 
-/** Logins of browsers (docs/internals/formats.md#tokens). */
+/** These endpoints log browsers in and out (docs/internals/formats.md#tokens). */
 
 const key = z
   .string()

@@ -62,7 +62,7 @@ export const CORE_ENDPOINTS = namedEndpoints(FILES);
 /** A stream of bytes. */
 export type Bytes = AsyncGenerator<Uint8Array, void>;
 
-/** One part of a request, which may be left out where all its fields may. */
+/** One part of a request: its params, query or body. The part is optional if all its fields are. */
 type RequestPart<Name extends string, Schema extends z.ZodType> = Schema extends z.ZodUndefined
   ? unknown
   : Record<never, never> extends Wire<Schema>

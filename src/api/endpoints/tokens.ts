@@ -213,7 +213,7 @@ export type AdmittedWorker = Wire<typeof admittedWorker>;
 export const admitWorker = endpoint({
   method: 'POST',
   path: '/v1/workers',
-  // The handler checks the token, which every other endpoint refuses.
+  // The handler checks the token itself, because every other endpoint refuses the token of a pool or machine.
   scope: 'public',
   summary:
     'Register the credential of a new worker, for `quorate worker`; needs the token of a pool or machine as bearer token',

@@ -14,7 +14,7 @@ import { withDefaultProject } from '../../projects/project-names.ts';
 
 /** Fields that the requests and responses of several resources share. */
 
-/** RFC 3339 in UTC. */
+/** A time in the format of RFC 3339, in UTC. */
 export const time = z.iso.datetime();
 export const count = z.int().nonnegative();
 
@@ -23,18 +23,19 @@ function isDuration(text: string): boolean {
     parseDuration(text);
     return true;
   } catch {
+    // The parser throws for any text that is not a duration, and the schema has its own message for that.
     return false;
   }
 }
 
-/** Milliseconds, from text such as `30s`. */
+/** A duration such as `30s`, parsed to milliseconds. */
 export const durationMs = z
   .string()
   .refine(isDuration, { message: 'must be a duration such as "90s", "10m" or "1h"', abort: true })
   .transform(parseDuration)
   .describe('A duration such as "90s", "10m" or "1h".');
 
-/** A token must not be expired when it is created. */
+/** A duration above zero, so that a token has not already expired when it is created. */
 export const lifetimeMs = durationMs.pipe(z.number().min(1, 'must be longer than 0'));
 
 const DEFAULT_WAIT_MS = 30_000;
@@ -54,7 +55,7 @@ export const consistency = z
 export type Consistency = z.output<typeof consistency>;
 export const readQuery = z.strictObject({ consistency });
 
-/** A number in a query: text on the wire, which programs may give as a number. */
+/** Returns the schema of a number in a query. It is text on the wire, but programs may pass it as a number. */
 export function numberIn<Schema extends z.ZodType<unknown, number>>(schema: Schema) {
   return z.coerce.number<string | number>().pipe(schema);
 }
@@ -82,7 +83,7 @@ export const searchField = shortText
   .optional()
   .describe('Only those that have this name or short id, or whose id begins with this text.');
 
-/** One page of a list, or all of it where `nextCursor` is null. */
+/** One page of a list. `nextCursor` is null on the last page. */
 export interface Page<Item> {
   readonly items: readonly Item[];
   readonly nextCursor: string | null;
@@ -92,10 +93,13 @@ export function pageSchema<Item extends z.ZodType>(item: Item) {
   return z.object({ items: z.array(item), nextCursor: z.string().nullable() });
 }
 
-/** The query of a list by name, where a name is the cursor. */
+/** The query of a list that is sorted by name, whose cursor is a name. */
 export const namesQuery = z.strictObject({ ...pageQuery, cursor: identifier.optional(), consistency });
 
-/** @param names in their order */
+/**
+ * Returns the page of items whose names follow the cursor.
+ * @param names all names, sorted
+ */
 export function paginateNames<Item>(
   names: readonly string[],
   { limit, cursor }: { readonly limit: number; readonly cursor?: string | undefined },
@@ -106,7 +110,7 @@ export function paginateNames<Item>(
   return { items: page.map(toItem), nextCursor: rest.length > limit ? (page.at(-1) ?? null) : null };
 }
 
-/** A query parameter that may be repeated. */
+/** Returns the schema of a query parameter that may be repeated. */
 export function several<Item extends z.ZodType<unknown, string>>(item: Item) {
   return z
     .union([z.string(), z.array(z.string()).max(LIMITS.labels)])
@@ -120,6 +124,7 @@ const labelWanted = z
   .transform((label) => [label.slice(0, label.indexOf('=')), label.slice(label.indexOf('=') + 1)])
   .pipe(z.tuple([identifier, labelValue]));
 
+/** A filter on labels, given as repeated `NAME=VALUE` parameters. */
 export const labelsWanted = several(labelWanted)
   .refine(
     (labels) => labels.every(([name, value]) => labels.every((other) => other[0] !== name || other[1] === value)),
@@ -136,13 +141,19 @@ export const nodeParams = z.strictObject({ id: nodeId });
 export const jobParams = z.strictObject({ id: anyId.transform(jobId) });
 export const groupParams = z.strictObject({ id: anyId.transform(groupId) });
 
-/** @throws Rejection `unknownGroup`: no group can have it */
+/**
+ * Returns the text as the id of a group.
+ * @throws Rejection `unknownGroup` if it does not have the form of an id
+ */
 export function groupId(text: string): GroupId {
   if (!isGroupId(text)) throw new Rejection('unknownGroup', 'there is no such group: an id is a UUID in lower case');
   return text;
 }
 
-/** @throws Rejection `notFound`: no job can have it */
+/**
+ * Returns the text as the id of a job.
+ * @throws Rejection `notFound` if it does not have the form of an id
+ */
 export function jobId(text: string): JobId {
   if (!isJobId(text)) throw new Rejection('notFound', 'there is no such job: an id is a UUID in lower case');
   return text;
@@ -183,6 +194,7 @@ export const limitsBody = z
   })
   .partial();
 
+/** Converts the limits in a request to the units in which the state stores them. */
 export function toLimits({ running, cpu, memory }: z.output<typeof limitsBody>): Partial<QueueLimits> {
   return {
     ...(running === undefined ? {} : { running }),

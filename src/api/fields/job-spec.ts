@@ -15,5 +15,5 @@ export type JobDependency = Wire<typeof dependencySchema>;
 export type JobRetry = Wire<typeof retryPolicySchema>;
 /** A line of a batch: a job that may have a name, and may depend on lines above it by their names. */
 export type BatchJobSpec = Wire<typeof batchLineSchema>;
-/** A job by its id, or a line above by its `ref`: one of the two. */
+/** A reference to a job: either by its id, or by the `ref` of an earlier line of the batch. */
 export type NamedJob = Wire<typeof namedJobSchema>;

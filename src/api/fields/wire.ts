@@ -8,7 +8,7 @@ export type Wire<Schema extends z.ZodType> = DeepReadonly<z.input<Schema>>;
 
 type Scalar = string | number | boolean | null | undefined;
 
-/** Scalars come first: a string with a brand is an object, too. */
+/** Makes a type read-only at every depth. Scalars are tested first, because a branded string is also an object type. */
 type DeepReadonly<Value> = Value extends Scalar
   ? Value
   : Value extends readonly (infer Item)[]

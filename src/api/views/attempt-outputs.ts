@@ -6,18 +6,23 @@ export const OUTPUTS_NOT_KEPT = 'its outputs could not be kept';
 
 export type AttemptOutputs = { readonly outputs: AttemptView['outputs'] } & (
   | { readonly state: 'known' }
-  /** `pending`: others may follow. `notKept`: the attempt may have left files that the cluster does not have. */
+  /**
+   * In the state `pending`, other outputs may still follow. In `notKept`, the attempt may have left files that the
+   * cluster does not have.
+   */
   | { readonly state: 'pending' | 'notKept'; readonly rejection: Rejection }
 );
 
 /**
- * The outputs of an attempt, and why they are not the result if they are not. A view does not distinguish these cases.
+ * Returns the outputs of an attempt, together with a rejection if they are not its result. The view of a job alone does
+ * not distinguish these cases.
  * @param wanted the number of the attempt; default: the last, which is the result only once the job has ended
  */
 export function attemptOutputs({ id, attempts, finalAt }: JobView, wanted?: number): AttemptOutputs {
-  const attempt = attempts.findLast((one) => wanted === undefined || one.attempt === wanted);
+  const attempt = attempts.findLast((candidate) => wanted === undefined || candidate.attempt === wanted);
   const outputs = attempt?.outputs ?? null;
-  if ((wanted === undefined ? finalAt : attempt?.endedAt) === null)
+  const endedAt = wanted === undefined ? finalAt : attempt?.endedAt;
+  if (endedAt === null)
     return { outputs, state: 'pending', rejection: new Rejection('wrongState', `job ${id} has not ended`) };
   if (outputs !== null || attempt === undefined || !mayHaveLostOutputs(attempt)) return { outputs, state: 'known' };
   const message = `attempt ${attempt.attempt} of job ${id} has no stored outputs: ${attempt.reason ?? attempt.state}`;

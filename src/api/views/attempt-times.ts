@@ -4,7 +4,10 @@ export interface AttemptTimes {
   readonly endedAt: string | null;
 }
 
-/** The times of the last attempt that has started, or null. Wherever a job has a duration, it is that of this attempt. */
+/**
+ * Returns the times of the last attempt that has started, or null if none has. Wherever the duration of a job is shown,
+ * it is the duration of this attempt.
+ */
 export function lastAttemptTimes(
   attempts: readonly { readonly startedAt: string | null; readonly endedAt: string | null }[],
 ): AttemptTimes | null {

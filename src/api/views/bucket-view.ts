@@ -26,6 +26,6 @@ export function toBucketView(state: ClusterState): BucketView | null {
     spaceBytes,
     hasCredentials: sealed !== null,
     state: writableBucket(state) === null ? 'readOnly' : 'active',
-    isBackupTarget: backups.some((one) => one !== null && locationOf(one.target) === locationOf(address)),
+    isBackupTarget: backups.some((backup) => backup !== null && locationOf(backup.target) === locationOf(address)),
   };
 }

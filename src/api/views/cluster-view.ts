@@ -58,7 +58,7 @@ export const nodeWarningView = z.object({
   detail: z.string(),
   member: z.string().describe('The member that reports it.'),
 });
-/** Something that a member does not do, or does less safely, than it was configured to. */
+/** A warning that a member omits something that it was configured to do, or does it less safely. */
 export type NodeWarningView = Wire<typeof nodeWarningView>;
 
 export const clusterView = z

@@ -3,9 +3,9 @@ import type { PipelineView, TestRunView } from './generated-layer-types.ts';
 import type { MachineStatusView, PoolStatusView } from './pool-view.ts';
 import type { GroupView, MemberView, QueueView, RunnerView } from './views.ts';
 
-/** Further kinds are sent only on request, because programs rely on getting no others. */
+/** The kinds of events that are sent by default. Others are sent only on request, because programs rely on that. */
 export const DEFAULT_EVENT_KINDS = ['job', 'group', 'queue', 'runner', 'member'] as const;
-/** A layer selects and shows the events of each of these kinds. */
+/** The kinds of events that a layer filters and converts to views. */
 export const LAYER_EVENT_KINDS = ['pipeline', 'testRun'] as const;
 export const EVENT_KINDS = [...DEFAULT_EVENT_KINDS, ...LAYER_EVENT_KINDS, 'pool', 'machine'] as const;
 export type EventKind = (typeof EVENT_KINDS)[number];
@@ -15,7 +15,7 @@ export type LayerEventKind = (typeof LAYER_EVENT_KINDS)[number];
 export interface JobEventView {
   readonly id: string;
   readonly state: JobState;
-  /** The state before; null for a new one. */
+  /** The previous state, or null for a new job. */
   readonly before: JobState | null;
   readonly name: string | null;
   readonly project: string;
@@ -23,9 +23,9 @@ export interface JobEventView {
   readonly labels: Readonly<Record<string, string>>;
   readonly group: string | null;
   readonly parent: string | null;
-  /** The number of the last attempt; 0: there was none yet. */
+  /** The number of the last attempt, or 0 if there has been none. */
   readonly attempt: number;
-  /** Of that attempt. */
+  /** The runner of the last attempt. */
   readonly runner: string | null;
   readonly exitCode: number | null;
   readonly signal: string | null;
@@ -35,11 +35,12 @@ export interface JobEventView {
 /** One change of the replicated state, as of that moment. A deleted object is null. */
 export type EventView = {
   /**
-   * `INDEX.ORDINAL`: the entry of the log that changed it, and which of its changes this is. The same at every node.
+   * The id of the event, as `INDEX.ORDINAL`: the index of the log entry that made the change, and the position among
+   * that entry's changes. It is the same at every node.
    */
   readonly id: string;
   readonly at: string;
-  /** The id, or the name of a queue, of what changed. */
+  /** The id of the object that changed, or the name of a queue. */
   readonly subject: string;
 } & (
   | { readonly kind: 'job'; readonly job: JobEventView | null }
@@ -62,7 +63,7 @@ export interface EventGap {
   readonly resumed: string;
 }
 
-/** What a stream of events consists of. `alive`: all events up to this id were sent. */
+/** An item in a stream of events. `alive` confirms that all events up to its id were sent. */
 export type FeedItem =
   | { readonly kind: 'event'; readonly event: EventView }
   | { readonly kind: 'gap'; readonly gap: EventGap }

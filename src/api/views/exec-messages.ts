@@ -8,9 +8,9 @@ import type { Problem } from './views.ts';
  */
 export const STREAM_BYTES = { stdin: 0, stdout: 1, stderr: 2 } as const;
 
-/** The subprotocol. */
+/** The name of the WebSocket subprotocol. */
 export const EXEC_PROTOCOL = 'quorate.exec.v1';
-/** Before a token in the list of subprotocols, because a web page cannot set the header `Authorization`. */
+/** The prefix of a token in the list of subprotocols, which a web page uses because it cannot set `Authorization`. */
 export const TOKEN_PROTOCOL_PREFIX = 'quorate.token.';
 
 /** The longest interval between two messages of the node. */
@@ -23,22 +23,25 @@ const terminalSize = { columns: side, rows: side };
 
 const flowControl = {
   /**
-   * How many bytes of output may be sent before the client reports by `read` that it has used some. The node then reports
-   * the same about input. Left out: any.
+   * The number of bytes of output that the node may send before the client acknowledges some with `read`. The node then
+   * acknowledges input in the same way. If this is absent, there is no limit.
    */
   window: z.int().min(1).optional(),
-  /** The command outlives this connection. With the `id` from `attached`, that command is resumed and none is started. */
+  /**
+   * Lets the command outlive this connection. With the `id` from `attached`, that command is resumed instead of
+   * starting a new one.
+   */
   resumable: z.strictObject({ id: z.string().min(1).max(ID_LENGTH_MAX).optional() }).optional(),
 };
 
 const startCommand = z.strictObject({
   type: z.literal('start'),
   command: commandWords.min(1),
-  /** Left out or null: the process gets three pipes. */
+  /** The terminal of the process. If this is absent or null, the process gets three pipes. */
   terminal: z
     .strictObject({
       ...terminalSize,
-      /** For the variable TERM. */
+      /** The value of the variable TERM. */
       type: z
         .string()
         .regex(/^[\w.+-]{1,64}$/, 'must be the name of a terminal type, such as xterm')
@@ -46,7 +49,10 @@ const startCommand = z.strictObject({
     })
     .nullable()
     .default(null),
-  /** `job`: it does the work of the job, whose own command only waits for it. Its output is added to the log of the job. */
+  /**
+   * With `job`, the command does the work of the job, whose own command only waits for it. Its output is added to the
+   * log of the job.
+   */
   role: z.literal('job').optional(),
   ...flowControl,
 });
@@ -65,15 +71,20 @@ export const execControl = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('close') }),
 ]);
 
-/** What the node sends as text. It closes the connection after `error`, and after `exit` unless that is resumable. */
+/**
+ * A text message of the node. The node closes the connection after `error`, and after `exit` unless the command is
+ * resumable.
+ */
 export type ExecAnswer =
   /**
    * The first answer if the command is resumable. Both sides continue after these numbers of acknowledged bytes. The
-   * client answers with `read`, before which the command does not start.
+   * command does not start until the client has answered with `read`.
    */
   | { readonly type: 'attached'; readonly id: string; readonly input: number; readonly output: number }
   | { readonly type: 'started' }
-  /** Only for a port: the job has closed its direction, and may still receive input. */
+  /**
+   * The job has closed its direction of a connection to a port, and may still receive input. Commands do not send this.
+   */
   | { readonly type: 'endOfOutput' }
   /** Sent every `EXEC_ALIVE_MS`, because web pages do not see the pings of a WebSocket. */
   | { readonly type: 'alive' }

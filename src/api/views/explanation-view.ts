@@ -187,7 +187,10 @@ export const explanationView = z
 /** Why a job is in its current state. */
 export type ExplanationView = Wire<typeof explanationView>;
 
-/** @param job as it was found, in the heap or in the database */
+/**
+ * Explains the state of a job, or returns null if the scheduler has no explanation for it.
+ * @param job the job as it was found, in the heap or in the database
+ */
 export function toExplanationView(state: ClusterState, job: Job, now?: Timestamp): ExplanationView | null {
   if (isFinal(job)) return { state: job.state, reason: job.reason };
   const explanation = explain(state, job.id, now);

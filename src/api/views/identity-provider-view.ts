@@ -22,7 +22,7 @@ function isIssuer(given: string): boolean {
   return url !== null && url.search + url.hash + url.username + url.password === '' && isSecureUrl(given);
 }
 
-/** Without TLS, keys could be forged and tokens could be read. */
+/** Returns whether a URL uses TLS or stays on this machine. Otherwise keys could be forged and tokens could be read. */
 export function isSecureUrl(given: string): boolean {
   const url = URL.parse(given);
   return url?.protocol === 'https:' || (url?.protocol === 'http:' && LOOPBACK.has(url.hostname));
@@ -47,7 +47,7 @@ const claims = z
   }, `must name 1 to ${LIMITS.identityClaims} claims`)
   .describe('All must match. `*` stands for any text. `/a/b` is the member `b` of the claim `a`.');
 
-/** A role stands for its scopes. */
+/** A grant as a client writes it. Its role is replaced by the scopes of that role. */
 const givenGrant = z
   .strictObject({
     ...grant.shape,

@@ -4,7 +4,7 @@ import { time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 import { attemptView, type JobView } from './job-view.ts';
 
-/** How much of its command names a job without a name. */
+/** The number of characters of the command that serve as the title of a job without a name. */
 const COMMAND_LENGTH = 60;
 
 export const jobTimesView = z
@@ -29,7 +29,11 @@ export function toJobTimesView({ id, spec, state, submittedAt, finalAt, attempts
     dependsOn: spec.dependsOn?.map(({ job }) => job) ?? [],
     submittedAt,
     finalAt,
-    attempts: attempts.map((one) => ({ state: one.state, startedAt: one.startedAt, endedAt: one.endedAt })),
+    attempts: attempts.map((attempt) => ({
+      state: attempt.state,
+      startedAt: attempt.startedAt,
+      endedAt: attempt.endedAt,
+    })),
     index,
   };
 }

@@ -123,7 +123,7 @@ function scheduleView({ schedule }: Job): JobView['schedule'] {
   return { name: schedule.name, due: schedule.due === null ? null : toTime(schedule.due) };
 }
 
-/** What a job waits for, as the API shows it. */
+/** Converts what a job waits for to the form in which the API shows it. */
 export function toWaitView(wait: Wait): WaitView {
   switch (wait.why) {
     case 'dependencies':
@@ -162,7 +162,7 @@ function liveView(attempt: LiveAttempt): AttemptView {
 }
 
 function endedView(attempt: EndedAttempt): AttemptView {
-  const { outputs, outputsLost } = attempt;
+  const { outputs = null, outputsLost } = attempt;
   return {
     attempt: attempt.attempt,
     runner: attempt.runner,
@@ -176,11 +176,11 @@ function endedView(attempt: EndedAttempt): AttemptView {
     signal: attempt.signal,
     reason: attempt.reason,
     usage: attempt.usage,
-    outputs: outputs === undefined ? null : outputsLost ? { ...outputs, lost: true } : outputs,
+    outputs: outputs !== null && outputsLost ? { ...outputs, lost: true } : outputs,
   };
 }
 
-/** RFC 3339 in UTC. */
+/** Formats a timestamp as RFC 3339 in UTC. */
 export function toTime(at: Timestamp): string {
   return new Date(at).toISOString();
 }

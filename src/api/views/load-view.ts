@@ -6,7 +6,7 @@ import type { Wire } from '../fields/wire.ts';
 import { toTime } from './job-view.ts';
 import { CONDITIONS, runnerSummary, type RunnerSummary, toRunnerSummary } from './runner-summary.ts';
 
-/** The length of the lists in the view. */
+/** The maximum length of the lists in the view. */
 const EXAMPLES = 8;
 
 const cpu = z.number().describe('The processors that running jobs have requested.');
@@ -47,7 +47,7 @@ export const loadHistoryView = z.object({
 });
 export type LoadHistoryView = Wire<typeof loadHistoryView>;
 
-/** What one project has in one queue. */
+/** The load of one project in one queue. */
 export interface LaneLoad {
   readonly queue: string;
   readonly project: string;
@@ -56,7 +56,9 @@ export interface LaneLoad {
   readonly cpuMilli: number;
 }
 
-/** Reads counters, so it takes no longer with more jobs. */
+/**
+ * Yields the load of each project in each queue. It reads counters, so its cost does not grow with the number of jobs.
+ */
 export function* laneLoads(state: ClusterState): Generator<LaneLoad> {
   for (const [queue, { projects }] of state.use.queues) {
     for (const [project, { use }] of projects) {
@@ -97,10 +99,10 @@ function runnersOf(state: ClusterState): LoadView['runners'] {
   const counts = { busy: 0, idle: 0, draining: 0, stopped: 0, paused: 0, lost: 0 };
   for (const { condition } of all) counts[condition] += 1;
   const present = all.filter(({ condition }) => condition !== 'lost');
-  const shareOf = (one: RunnerSummary): number => (one.cpu > 0 ? one.cpuUsed / one.cpu : 0);
+  const shareOf = (runner: RunnerSummary): number => (runner.cpu > 0 ? runner.cpuUsed / runner.cpu : 0);
   return {
     counts,
-    cpu: present.reduce((sum, one) => sum + one.cpu, 0),
+    cpu: present.reduce((sum, runner) => sum + runner.cpu, 0),
     busiest: present.sort((a, b) => shareOf(b) - shareOf(a) || b.jobs - a.jobs).slice(0, EXAMPLES),
   };
 }

@@ -84,11 +84,15 @@ export type MachineStatusView = Wire<typeof machineView>;
 export const busyMachineView = z.object({ ...machineView.shape, jobs: count.describe('The jobs that it has now.') });
 export type MachineView = Wire<typeof busyMachineView>;
 
-/** A token that is limited to projects sees only the pools that serve one of them. */
+/**
+ * Returns whether the caller may see a pool. A token that is limited to projects sees only the pools that serve one of
+ * them.
+ */
 export function seesPool(rights: Rights, { settings: { projects } }: Pool): boolean {
   return projects === undefined || visibleOf(rights, projects).length > 0;
 }
 
+/** Returns those of a pool's projects, or the parts of its patterns, in which the caller may read jobs. */
 function visibleOf(rights: Rights, projects: readonly string[]): string[] {
   if (allows(rights.scopes, 'jobs:read')) return [...projects];
   const own = (rights.grants ?? []).flatMap((grant) => (grant.scopes.includes('jobs:read') ? grant.projects : []));
@@ -102,7 +106,10 @@ export function toPoolStatusView({ name, state, revision, manager, problem, mism
   return { name, state, revision, manager: manager?.node ?? null, problem: shown, mismatch: mismatch ?? null };
 }
 
-/** @param machines all that the pool has */
+/**
+ * Returns the view of a pool. Only administrators see the options of its driver, its URL and its CA.
+ * @param machines all machines of the pool
+ */
 export function toPoolView(pool: Pool, machines: readonly Machine[], rights: Rights, now: number): PoolView {
   const file = toPoolFile(pool.settings);
   const { driver: _, url: __, ca: ___, projects, ...open } = file;
@@ -117,11 +124,13 @@ export function toPoolView(pool: Pool, machines: readonly Machine[], rights: Rig
     index: indexOfPool(pool),
     machines: counts,
     startMs: pool.startMs,
-    machineHours: machines.reduce((sum, one) => sum + machineAgeMs(one, now), pool.endedMachineMs ?? 0) / HOUR_MS,
+    machineHours:
+      machines.reduce((sum, machine) => sum + machineAgeMs(machine, now), pool.endedMachineMs ?? 0) / HOUR_MS,
     projectHours: [],
   };
 }
 
+/** Returns the machine hours that each project visible to the caller has used in a pool, the largest first. */
 export function projectHoursOf({ poolUse }: ClusterState, name: string, rights: Rights): PoolView['projectHours'] {
   const maySee = (project: string | null): boolean =>
     project === null ? allows(rights.scopes, 'jobs:read') : allowsIn(rights, 'jobs:read', project);

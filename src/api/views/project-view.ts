@@ -65,11 +65,12 @@ export function toProjectView(state: ClusterState, name: string): ProjectView {
   };
 }
 
+/** Adds the bytes of a project's inputs to the sizes in its view. */
 export function withInputs(view: ProjectView, inputs: number): ProjectView {
   return { ...view, stored: { ...view.stored, files: view.stored.files + inputs, inputs } };
 }
 
-/** The names of projects that have settings or jobs that are not final, in order. */
+/** Returns the sorted names of the projects that have settings or jobs that are not final. */
 export function projectNames({ projects, projectUse }: ClusterState): readonly string[] {
   return [...new Set([...projects.keys(), ...projectUse.accounts.keys()])].toSorted();
 }

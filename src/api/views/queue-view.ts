@@ -73,7 +73,7 @@ export function toQueueView(state: ClusterState, name: string): QueueView {
   };
 }
 
-/** The names of queues that have settings, a queued job or a running one, in order. */
+/** Returns the sorted names of the queues that have settings, a queued job or a running one. */
 export function queueNames(state: ClusterState): readonly string[] {
   return [...new Set([...state.queues.keys(), ...state.use.queues.keys()])].toSorted();
 }

@@ -13,7 +13,7 @@ export const resourcesView = z
   .meta({ title: 'ResourceAmounts' });
 export type ResourcesView = Wire<typeof resourcesView>;
 
-/** In the units of the API. Amounts below zero are shown as 0. */
+/** Converts resources to the units of the API. Amounts below zero are shown as 0. */
 export function toResourcesView(resources: Resources): ResourcesView {
   return {
     cpu: Math.max(resources.cpuMilli, 0) / 1000,

@@ -29,7 +29,7 @@ export function toRunnerSummary(state: ClusterState, runner: RunnerRecord): Runn
     id,
     name: runnerName(runner),
     pool: labels[POOL_LABEL] ?? null,
-    condition: obstacleOf(runner) ?? (jobs === 0 ? 'idle' : 'busy'),
+    condition: unavailableCondition(runner) ?? (jobs === 0 ? 'idle' : 'busy'),
     jobs,
     cpu: total.cpuMilli / 1000,
     cpuUsed: (total.cpuMilli - free.cpuMilli) / 1000,
@@ -38,7 +38,8 @@ export function toRunnerSummary(state: ClusterState, runner: RunnerRecord): Runn
   };
 }
 
-function obstacleOf({ state, paused, stopped }: RunnerRecord): Condition | null {
+/** Returns the condition that keeps jobs from a runner, or null if it can get jobs. */
+function unavailableCondition({ state, paused, stopped }: RunnerRecord): Condition | null {
   if (state === 'lost') return 'lost';
   if (paused !== undefined) return 'paused';
   if (stopped !== undefined) return 'stopped';

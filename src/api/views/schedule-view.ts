@@ -66,7 +66,11 @@ export const scheduleView = z
   .meta({ id: 'Schedule' });
 export type ScheduleView = Wire<typeof scheduleView>;
 
-/** @param next the next times to show. @param unfinished the number of its jobs that are not final */
+/**
+ * Returns the view of a schedule.
+ * @param next the next times to show
+ * @param unfinished the number of its jobs that are not final
+ */
 export function toScheduleView(schedule: Schedule, next: readonly Timestamp[], unfinished: number): ScheduleView {
   const { cron, timeZone, spec, overlap, mode, timing, counts, buffered, lastError } = schedule;
   return {

@@ -87,7 +87,10 @@ export const storageView = z
   .meta({ id: 'Storage' });
 export type StorageView = Wire<typeof storageView>;
 
-/** @param member the one that has reported the use */
+/**
+ * Returns the view of a limit's use, with a warning and remedies if the limit is nearly reached.
+ * @param member the id of the member that has reported the use
+ */
 export function toLimitUseView(use: LimitUse, member: string): LimitUseView {
   const { limit, project, used, max } = use;
   const { what, unit, of, effect, remedies } = LIMIT_GUIDE[limit];
@@ -101,6 +104,7 @@ export function toLimitUseView(use: LimitUse, member: string): LimitUseView {
   return { ...view, warning, remedies: remedies.map(({ how, command }) => ({ how, command: inProject(command) })) };
 }
 
+/** Returns the warning for a limit at which the cluster removes old records. */
 export function historyCutText(what: string): string {
   return `the cluster removes history before its time, because it has reached its limit on ${what}`;
 }

@@ -9,11 +9,11 @@ import { toMachineStatusView, toPoolStatusView } from './pool-view.ts';
 /** The position of an event: the log index of its entry, and its number among the changes of that entry. */
 export interface EventPosition {
   readonly index: number;
-  /** From 0; Infinity is the position after all changes of the entry. */
+  /** The number of the change, from 0. Infinity is the position after all changes of the entry. */
   readonly ordinal: number;
 }
 
-/** A change as it is kept for later readers. Of a job only the event is kept, because its spec may be large. */
+/** A change as it is kept for later readers. For a job only the event is kept, because its spec may be large. */
 export type KeptChange =
   | { readonly kind: 'job'; readonly id: string; readonly job: JobEventView }
   | { readonly kind: 'job'; readonly id: string; readonly job: null; readonly project: string | null }
@@ -32,7 +32,10 @@ export interface KeptEvent extends EventPosition {
   readonly change: KeptChange;
 }
 
-/** @returns null for changes that have no events: those of tokens, names and projects, and of schedules, whose jobs have events */
+/**
+ * Returns the form in which a change is kept, or null for changes that have no events. Those are the changes of tokens,
+ * names and projects, and of schedules, whose jobs have events instead.
+ */
 export function keptChange(event: ChangeEvent): KeptChange | null {
   switch (event.kind) {
     case 'job':
@@ -109,7 +112,9 @@ export function formatPosition({ index, ordinal }: EventPosition): string {
   return Number.isFinite(ordinal) ? `${index}.${ordinal}` : String(index);
 }
 
-/** Reads `INDEX.ORDINAL`, or `INDEX` for the position after all changes of the entry. Null: it is neither. */
+/**
+ * Parses `INDEX.ORDINAL`, or `INDEX` for the position after all changes of the entry. Returns null for any other text.
+ */
 export function parsePosition(text: string): EventPosition | null {
   const [, index, ordinal] = /^(\d{1,15})(?:\.(\d{1,9}))?$/.exec(text) ?? [];
   if (index === undefined) return null;
@@ -126,6 +131,8 @@ function toJobEvent(job: Job, before: JobState | null): JobEventView {
   const { id, state, spec, plan, past } = job;
   const live = job.state === 'assigned' || job.state === 'running' ? job.current : null;
   const last = past.at(-1);
+  // The result of an earlier attempt is not shown while another one is live.
+  const ended = live === null ? last : undefined;
   return {
     id,
     state,
@@ -138,8 +145,8 @@ function toJobEvent(job: Job, before: JobState | null): JobEventView {
     parent: plan.parent,
     attempt: past.length + (live === null ? 0 : 1),
     runner: (live ?? last)?.runner ?? null,
-    exitCode: live === null ? (last?.exitCode ?? null) : null,
-    signal: live === null ? (last?.signal ?? null) : null,
-    reason: 'finalAt' in job ? job.reason : live === null ? (last?.reason ?? null) : null,
+    exitCode: ended?.exitCode ?? null,
+    signal: ended?.signal ?? null,
+    reason: 'finalAt' in job ? job.reason : (ended?.reason ?? null),
   };
 }

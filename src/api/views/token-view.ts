@@ -74,7 +74,7 @@ export const grant = z
   })
   .meta({ title: 'Grant' });
 
-/** For runners that are not members of the cluster. */
+/** The terms of a token for hosted runners, which are not members of the cluster. */
 export const runnerTerms = z.strictObject({
   protocol: z.literal('gitlab').describe('The protocol of gitlab-runner.'),
   labels: z
@@ -100,7 +100,7 @@ export const runnerTerms = z.strictObject({
     .describe('How long a request for a job waits for one, in milliseconds.'),
 });
 
-/** For the workers of a pool. */
+/** The terms of a token with which the workers of a pool register. */
 export const workerTerms = z.strictObject({
   pool: pool.describe('The value of their label `pool`.'),
   projects: z
@@ -182,7 +182,7 @@ export function toTokenUsesView({ schedules, ofLayers, runners }: TokenUses): To
   };
 }
 
-/** By name, and then by id. */
+/** Orders tokens by name, and then by id. */
 export function compareTokens(a: TokenRecord, b: TokenRecord): number {
   return compareText(a.name, b.name) || compareText(a.id, b.id);
 }

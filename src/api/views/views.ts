@@ -26,12 +26,12 @@ export type { CreatedJoinToken, CreatedToken, InvitationView, TokenUsesView, Tok
 /** Part of a job's output. */
 export interface LogEvent {
   readonly stream: 'stdout' | 'stderr';
-  /** When it was written, to a quarter of a second. */
+  /** When the data was written, to a quarter of a second. */
   readonly at: string;
   readonly data: Uint8Array;
-  /** Where the log continues after it. */
+  /** The position at which the log continues after this event. */
   readonly next?: LogPosition;
-  /** Comes without data, after the whole attempt: this output was longer than what is kept. */
+  /** Marks an event without data, which follows the whole attempt if this stream was longer than what is kept. */
   readonly truncated?: true;
 }
 
@@ -42,7 +42,10 @@ export interface LogPosition {
   readonly stderr: number;
 }
 
-/** The client uses this function, and its bundle must not contain the schemas: so it is not beside them. */
+/**
+ * Returns whether a job is in a final state. This function is not beside the schemas, because the client uses it and
+ * its bundle must not contain them.
+ */
 export function isFinalView(job: JobView): job is JobView & { readonly state: FinalState } {
   return job.finalAt !== null;
 }

@@ -23,6 +23,7 @@ import {
   unmetRequirements,
 } from './wait-cause.ts';
 
+/** The number of awaited jobs that a message names before it only counts the rest. */
 const JOBS_NAMED = 10;
 
 const OUTLOOKS: Readonly<Record<PoolOutlook['outlook'], string>> = {
@@ -38,7 +39,10 @@ const OUTLOOKS: Readonly<Record<PoolOutlook['outlook'], string>> = {
 
 type Live = Extract<ExplanationView, { state: 'assigned' | 'running' }>;
 
-/** The state with its decisive reason, followed by details with two spaces of indentation for each level. */
+/**
+ * Returns the lines of an explanation: the state with its decisive reason, followed by details that are indented by two
+ * spaces for each level.
+ */
 export function describeExplanation(explanation: ExplanationView): readonly string[] {
   const lines = describeState(explanation);
   if (!('deadlock' in explanation)) return lines;
@@ -46,12 +50,12 @@ export function describeExplanation(explanation: ExplanationView): readonly stri
   return [`${explanation.state}: deadlock: ${explanation.deadlock}`, `  ${withoutState(summary)}`, ...details];
 }
 
-/** The reason in the first line of an explanation. */
+/** Removes the state from the first line of an explanation, which leaves the reason. */
 export function withoutState(summary: string): string {
   return summary.replace(/^\w+: /, '');
 }
 
-/** For terminals and the console. Ids in constraints, and those of engines, stay whole. */
+/** Shortens the ids in a line for terminals and the console. Ids in constraints, and those of engines, stay whole. */
 export function withShortIds(line: string): string {
   return line.replaceAll(/"[^"]*"|(?:job|runner|explain|for|start:|,) [\w-]{20,}/g, (part) =>
     part.startsWith('"') ? part : shortenIds(part),
@@ -75,7 +79,7 @@ function describeState(explanation: ExplanationView): readonly string[] {
   }
 }
 
-/** Continues the word "waiting". */
+/** Returns a phrase that continues the word "waiting". */
 export function describeWait(wait: WaitView): string {
   switch (wait.why) {
     case 'dependencies': {
@@ -158,8 +162,10 @@ function describeCause(cause: Cause, { runners, fitting, pools = [] }: Queued): 
       return `it waits for a new machine of pool ${cause.pool.name}`;
     default: {
       const lack = describeLack(cause, runners);
-      if (cause.pool !== undefined)
-        return `${describeStuckPool(cause.pool)}, and ${cause.kind === 'busy' ? 'the runners that suit it are busy' : 'no runner can take it'}`;
+      if (cause.pool !== undefined) {
+        const aboutRunners = cause.kind === 'busy' ? 'the runners that suit it are busy' : 'no runner can take it';
+        return `${describeStuckPool(cause.pool)}, and ${aboutRunners}`;
+      }
       const lacksPool =
         cause.kind !== 'busy' && pools.length > 0 && pools.every(({ outlook }) => outlook === 'unsuitable');
       return lacksPool ? `${lack}; no pool suits it` : lack;
@@ -167,14 +173,17 @@ function describeCause(cause: Cause, { runners, fitting, pools = [] }: Queued): 
   }
 }
 
-/** Otherwise the user would learn of each requirement only after meeting the previous one. */
+/**
+ * Describes the unmet requirements that the obstacles do not show. Without them, the user would learn of each
+ * requirement only after meeting the previous one.
+ */
 function describeOtherUnmet(queued: Queued): readonly string[] {
   const shown = new Set(obstaclesOf(queued).map(nameRequirement));
-  const others = queued.able > 0 ? [] : unmetRequirements(queued).filter((one) => !shown.has(nameRequirement(one)));
-  return others.flatMap((one) => describeUnmet(one, 'ready runner') ?? []);
+  const others = queued.able > 0 ? [] : unmetRequirements(queued).filter((unmet) => !shown.has(nameRequirement(unmet)));
+  return others.flatMap((unmet) => describeUnmet(unmet, 'ready runner') ?? []);
 }
 
-/** Other jobs matter only to a job that can start. */
+/** Describes the jobs that compete with this one. They matter only if this job is able to start. */
 function describeCompetition({ ahead, lower, turn }: Queued): readonly string[] {
   return [
     ...(ahead === 0 ? [] : [`  ${formatCount(ahead, 'job')} ahead of it`]),
@@ -185,7 +194,8 @@ function describeCompetition({ ahead, lower, turn }: Queued): readonly string[] 
 
 function describeStuckPool({ name, outlook, problem }: PoolOutlook): string {
   if (outlook === 'unmanaged') return `no live member has the engine of pool ${name}`;
-  return `pool ${name} ${problem === undefined || outlook === 'paused' ? OUTLOOKS[outlook] : `has a problem (${problem.message})`}`;
+  if (problem === undefined || outlook === 'paused') return `pool ${name} ${OUTLOOKS[outlook]}`;
+  return `pool ${name} has a problem (${problem.message})`;
 }
 
 function describePool({ name, outlook, reason, starting, problem }: PoolOutlook): readonly string[] {
@@ -216,7 +226,7 @@ function describeLower({ preemptible, spared }: Queued['lower']): readonly strin
 }
 
 function describeShares({ queue, weight, queueShare, project, projectWeight, projectShare }: Queued['turn']): string {
-  // Earlier versions do not report it.
+  // Earlier versions do not report the weight of the project.
   const weightNote = (projectWeight ?? 1) === 1 ? '' : ` (weight ${projectWeight})`;
   return `queue ${queue} (weight ${weight}) uses ${formatShare(queueShare)} of the cluster, and project ${project} in it uses ${formatShare(projectShare)}${weightNote}`;
 }

@@ -10,7 +10,7 @@ const NAMES = new Map<string, readonly [one: string, many: string]>([
   ['diskBytes', ['disk', 'disk']],
 ]);
 
-/** Each continues "2 runners" and "every runner is". */
+/** A phrase for each obstacle, which can continue both "2 runners" and "every runner is". */
 const STATES = {
   otherProjects: 'only for other projects',
   executor: 'reserved for jobs with a constraint on the label "executor"',
@@ -24,7 +24,7 @@ const STATES = {
   attempts: 'at the limit of concurrent attempts',
 } as const;
 
-/** One sentence that is true of all the runners of the cluster. */
+/** Says why no runner takes a job, in one sentence that is true of all runners of the cluster. */
 export function describeLack({ kind, obstacles }: Lack, runners: number): string {
   if (runners === 0) return 'the cluster has no runners';
   const only = obstacles.length === 1 ? obstacles[0] : undefined;
@@ -43,7 +43,10 @@ export function describeLack({ kind, obstacles }: Lack, runners: number): string
   }
 }
 
-/** Null: the obstacle is no requirement of the job. */
+/**
+ * Says which requirement of the job no runner meets, or returns null if the obstacle is not such a requirement.
+ * @param runner the noun for the runners in question, such as "ready runner"
+ */
 export function describeUnmet(obstacle: Obstacle | undefined, runner: string): string | null {
   if (obstacle !== undefined && isTooOld(obstacle)) return `every ${runner} is a worker that is too old for it`;
   if (obstacle?.kind === 'constraint')
@@ -58,7 +61,7 @@ function listUnmet(obstacles: readonly Obstacle[]): string {
   return names.length === 0 ? 'no runner accepts such jobs' : `no runner that it may use has ${names.join(' and ')}`;
 }
 
-/** Null: the obstacle is no requirement of the job. */
+/** Returns the name of the job's requirement that an obstacle concerns, or null if it concerns none. */
 export function nameRequirement(obstacle: Obstacle): string | null {
   if ('resource' in obstacle) {
     const amount = nameAmount(obstacle.resource, obstacle.wanted, 'up');
@@ -70,12 +73,15 @@ export function nameRequirement(obstacle: Obstacle): string | null {
   return isolation === undefined ? `"${obstacle.constraint}"` : `the isolation "${isolation}"`;
 }
 
-/** Such a constraint follows from the job's isolation, which its token may require. */
+/**
+ * Returns the isolation that a constraint demands, or undefined for any other constraint. Such a constraint follows
+ * from the job's isolation, which its token may require.
+ */
 export function isolationIn({ constraint }: { readonly constraint: string }): string | undefined {
   return /^isolation\.(\w+) == yes$/.exec(constraint)?.[1];
 }
 
-/** Whether the runners are workers that do not know all fields of the job. */
+/** Returns whether the obstacle is that the runners are workers that do not know all fields of the job. */
 export function isTooOld(obstacle: Obstacle): boolean {
   return obstacle.kind === 'constraint' && obstacle.constraint.startsWith(`${LEVEL_LABEL} not in `);
 }
@@ -104,15 +110,16 @@ function formatMost({ resource, most }: { readonly resource: string; readonly mo
   return most === 0 ? 'none' : `at most ${formatAmount(resource, most, 'down')}`;
 }
 
-/** For example "1 CPU" or "2GiB memory". */
+/** Formats an amount with the name of its resource, such as "1 CPU" or "2GiB memory". */
 export function nameAmount(resource: string, amount: number, rounding: 'up' | 'down'): string {
   const text = formatAmount(resource, amount, rounding);
   return `${text} ${NAMES.get(resource)?.[text === '1' ? 0 : 1] ?? resource}`;
 }
 
 /**
- * Demands are rounded up and capacity down, so that an amount that is too small never looks sufficient.
- * @param amount in its stored unit
+ * Formats an amount of a resource. Callers round demands up and capacity down, so that an amount that is too small
+ * never looks sufficient.
+ * @param amount the amount in its stored unit
  */
 export function formatAmount(resource: string, amount: number, rounding: 'up' | 'down'): string {
   if (resource === 'running' || resource === 'gpu') return String(amount);

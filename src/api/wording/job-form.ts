@@ -9,28 +9,30 @@ export type JobForm = Readonly<
   Record<'command' | 'name' | 'project' | 'cpu' | 'memory' | 'image' | 'env' | 'more', string>
 >;
 
-/** Words that a shell would only split and unquote. */
+/** Matches a word that a shell would only unquote, without expanding anything. */
 const WORD = /(?:[\w@%+=:,./-]|'[^']*'|\\')+/g;
-/** Assignments and built-in commands. */
+/** Matches a command that begins with an assignment or a built-in command, and therefore needs a shell. */
 const NEEDS_SHELL = /^(\w+=|(\.|:|cd|eval|exec|exit|export|set|source|type|ulimit|umask)( |$))/;
+/** The fields that tie a job to a group or to another job. */
 const TIES = new Set(['group', 'parent', 'awaitedBy', 'detach']);
 /** The labels by which pipelines and builds find their jobs. */
 const TYING_LABEL = /^(pipeline\.|gitlab\.job=|invocation=|action=sha256:)/;
 
-/** The same job outside its group, pipeline, build and parent. */
+/** Returns the spec of the same job outside its group, pipeline, build and parent. */
 export function withoutTies({ labels = {}, ...spec }: JobSpec): JobSpec {
   const kept = Object.entries(labels).filter(([name, value]) => !TYING_LABEL.test(`${name}=${value}`));
   const fields = Object.entries(spec).filter(([name]) => !TIES.has(name));
   return Object.fromEntries(kept.length === 0 ? fields : [...fields, ['labels', Object.fromEntries(kept)]]) as JobSpec;
 }
 
-/** `fromForm` returns an equivalent spec for it. */
+/** Converts a spec to the texts of a form, from which `fromForm` returns an equivalent spec. */
 export function toForm(spec: JobSpec): JobForm {
   const { command, name = '', project = '', image, env = {}, resources = {}, ...rest } = spec;
   const { cpu = '', memory = '', ...otherResources } = resources;
   const { name: imageName = '', ...imageOptions } = typeof image === 'object' ? image : { name: image };
+  // The command is shown as its shell script or as its words, whichever is parsed back to the same command.
   const text = [command[2] ?? '', formatCommand(command)].find(
-    (one) => !one.includes('\r') && JSON.stringify(commandOf(one)) === JSON.stringify(command),
+    (candidate) => !candidate.includes('\r') && JSON.stringify(commandOf(candidate)) === JSON.stringify(command),
   );
   const variables = Object.entries(env);
   const lines = variables.filter(([key, value]) => fitsLine(key + value));
@@ -54,7 +56,11 @@ export function toForm(spec: JobSpec): JobForm {
   };
 }
 
-/** The fields replace the same in `more`. The cluster checks the result. @throws Error for malformed text */
+/**
+ * Converts the texts of a form to a spec. A field of the form overrides the same field in `more`. Validating the result
+ * is left to the cluster.
+ * @throws Error if a text is malformed
+ */
 export function fromForm({ command, name, project, cpu, memory, image, env, more }: JobForm): JobSpec {
   const rest = objectOf(more);
   if (cpu !== '' && !Number.isFinite(Number(cpu))) throw new Error('CPUs must be a number, such as 2 or 0.5.');
@@ -73,7 +79,7 @@ export function fromForm({ command, name, project, cpu, memory, image, env, more
   };
 }
 
-/** The command line that submits the job: with flags where they suffice, and otherwise with JSON. */
+/** Returns the command line that submits the job: with flags where they suffice, and otherwise with JSON. */
 export function submitCommand(spec: JobSpec): string {
   const { name, project, cpu, memory, image, more } = toForm(spec);
   if (more !== '') return `printf %s ${quote(JSON.stringify(spec))} | quorate submit --file -`;
@@ -97,9 +103,9 @@ function variablesOf(text: string): Record<string, string> {
   const lines = text.split('\n').filter((line) => line.trim() !== '');
   return Object.fromEntries(
     lines.map((line) => {
-      const at = line.indexOf('=');
-      if (at < 1) throw new Error(`Write each environment variable as NAME=VALUE, not "${line}".`);
-      return [line.slice(0, at), line.slice(at + 1)];
+      const equals = line.indexOf('=');
+      if (equals < 1) throw new Error(`Write each environment variable as NAME=VALUE, not "${line}".`);
+      return [line.slice(0, equals), line.slice(equals + 1)];
     }),
   );
 }

@@ -6,35 +6,35 @@ import { causeOf, type Hold, isProviding, type Lack, type PoolOutlook, type Queu
 
 /** The one change that would do most to start a job. */
 export interface Remedy {
-  /** In the imperative, without a capital letter or a full stop. */
+  /** The advice in the imperative, without a capital letter or a full stop. */
   readonly text: string;
   /** The words after `quorate` that make the change, or show what it needs. */
   readonly command?: readonly string[];
-  /** What the change applies to. A null name: the list of that kind. */
+  /** The object that the change applies to. A null name stands for the list of that kind. */
   readonly subject?: { readonly kind: 'job' | 'queue' | 'project' | 'pool' | 'runner'; readonly name: string | null };
 }
 
 const RUNNERS = { command: ['runner', 'list'], subject: { kind: 'runner', name: null } } as const;
 const MEBIBYTE = 2 ** 20;
 
-/** Null: the job does not wait, or nothing has to change for it to start. */
+/** Returns the remedy for a waiting job, or null if the job does not wait or nothing has to change for it to start. */
 export function remedyFor(explanation: ExplanationView): Remedy | null {
   if (explanation.state !== 'waiting' && explanation.state !== 'queued') return null;
   if (explanation.deadlock !== undefined) return { text: 'cancel one of the jobs that wait for their nested jobs' };
-  if (explanation.state === 'queued') return forQueued(explanation);
+  if (explanation.state === 'queued') return remedyForQueued(explanation);
   const [name] = explanation.why === 'dependencies' ? explanation.missing : [];
   if (name === undefined) return null;
   return { text: 'check the job that it depends on', command: ['explain', name], subject: { kind: 'job', name } };
 }
 
 export function describeRemedy({ text, command, subject }: Remedy): string {
-  // The token of a team may not list the runners.
+  // The command for runners is omitted, because the token of a team may not be allowed to list them.
   return command === undefined || subject?.kind === 'runner'
     ? text
     : `${text}: ${formatCommand(['quorate', ...command])}`;
 }
 
-function forQueued(queued: Queued): Remedy | null {
+function remedyForQueued(queued: Queued): Remedy | null {
   const cause = causeOf(queued);
   switch (cause.kind) {
     case 'paused': {
@@ -42,7 +42,7 @@ function forQueued(queued: Queued): Remedy | null {
       return { text: `resume queue ${name}`, command: ['queue', 'resume', name], subject: { kind: 'queue', name } };
     }
     case 'limit':
-      return raise(cause, queued.turn.queue);
+      return raiseLimit(cause, queued.turn.queue);
     case 'parents':
       return { text: 'add a machine, or see docs/guides/fan-out.md', ...RUNNERS };
     case 'turn':
@@ -51,11 +51,14 @@ function forQueued(queued: Queued): Remedy | null {
       return null;
     default:
       if (queued.pools?.some(isProviding) === true) return null;
-      return cause.pool === undefined ? { text: forRunners(cause), ...RUNNERS } : forPool(cause.pool);
+      return cause.pool === undefined ? { text: adviceForRunners(cause), ...RUNNERS } : remedyForPool(cause.pool);
   }
 }
 
-function raise({ of, name, queues, limit, used, wanted }: Extract<Hold, { kind: 'limit' }>, queue: string): Remedy {
+function raiseLimit(
+  { of, name, queues, limit, used, wanted }: Extract<Hold, { kind: 'limit' }>,
+  queue: string,
+): Remedy {
   const needed = used + wanted;
   const [flag, value] = {
     running: ['max-running', String(needed)] as const,
@@ -66,11 +69,12 @@ function raise({ of, name, queues, limit, used, wanted }: Extract<Hold, { kind: 
   if (queues === 'all') {
     return { text, command: ['project', 'set', name, `--${flag}`, value], subject: { kind: 'project', name } };
   }
-  const [target, option] = of === 'queue' ? [name, `--${flag}`] : [queue, `--project-${flag}`];
+  const target = of === 'queue' ? name : queue;
+  const option = of === 'queue' ? `--${flag}` : `--project-${flag}`;
   return { text, command: ['queue', 'set', target, option, value], subject: { kind: 'queue', name: target } };
 }
 
-function forPool({ name, outlook, problem }: PoolOutlook): Remedy {
+function remedyForPool({ name, outlook, problem }: PoolOutlook): Remedy {
   const remedy = (text: string, verb = 'show'): Remedy => ({
     text,
     command: ['pool', verb, name],
@@ -82,15 +86,15 @@ function forPool({ name, outlook, problem }: PoolOutlook): Remedy {
   return remedy(`raise the maximum of pool ${name}`);
 }
 
-function forRunners({ kind, obstacles }: Lack): string {
-  if (obstacles.some((one) => one.kind === 'room' && one.condition?.endsWith(WITHOUT_LEFTOVERS)))
+function adviceForRunners({ kind, obstacles }: Lack): string {
+  if (obstacles.some((other) => other.kind === 'room' && other.condition?.endsWith(WITHOUT_LEFTOVERS)))
     return `remove the apps and files of the other project from the device, as in ${DEVICE_SET_UP}`;
   if (kind === 'busy') return 'wait until running jobs end, or add a machine';
   if (obstacles.some(isTooOld)) return 'upgrade the workers (docs/operations/upgrading.md)';
-  if (obstacles.some((one) => one.kind === 'constraint' && one.constraint === NOT_EXPOSED))
+  if (obstacles.some((other) => other.kind === 'constraint' && other.constraint === NOT_EXPOSED))
     return `connect the Android devices as in ${DEVICE_SET_UP}: isolated jobs get none while other jobs could reach them`;
   if (kind === 'unsuitable' && obstacles.length > 1) return 'add a machine that has all of these, or request less';
-  const obstacle = obstacles.findLast((one) => one.kind !== 'endingSoon') ?? obstacles[0];
+  const obstacle = obstacles.findLast((other) => other.kind !== 'endingSoon') ?? obstacles[0];
   switch (obstacle?.kind) {
     case 'constraint': {
       const isolation = isolationIn(obstacle);

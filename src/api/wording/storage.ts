@@ -2,9 +2,9 @@ import type { UsageKind } from '../../space/kinds.ts';
 import type { LimitUseView, StorageMemberView, StorageView } from '../views/storage-view.ts';
 import { formatNumber, formatQuantity, formatSize, inWords } from './format.ts';
 
-// What the command line and the console say about storage.
+// This file has the texts about storage that the command line and the console share.
 
-/** In the order in which they are shown. */
+/** The title of each kind of content, in the order in which the kinds are shown. */
 const KIND_TITLES: Readonly<Record<string, string>> = {
   work: 'Work',
   lasting: 'Lasting',
@@ -25,9 +25,10 @@ const MEMBER_STATES: Readonly<Record<StorageMemberView['state'], string>> = {
   tooOld: 'needs version 0.5',
 };
 
+/** Explains to users which content counts as kept. */
 export const KEPT_MEANING = 'what unfinished work needs, and lasting names such as images';
 
-/** The kinds of which any of the projects has something. A later version may report further ones. */
+/** Returns the kinds of content that any of the projects stores, including unknown ones from a later version. */
 export function kindsIn(projects: StorageView['projects']): readonly string[] {
   const present = new Set(projects.flatMap(({ kinds }) => Object.keys(kinds)));
   return [...new Set([...Object.keys(KIND_TITLES), ...present])].filter((kind) => present.has(kind));
@@ -45,15 +46,15 @@ export function memberStateText({ state }: StorageMemberView): string {
   return MEMBER_STATES[state];
 }
 
-/** What needs attention in the bucket. Members with the same error are named together. */
+/** Returns warnings about the bucket. Members with the same error are named together. */
 export function bucketWarnings({ bucket, members }: StorageView): readonly string[] {
   if (bucket === undefined) return [];
   const failing = members.flatMap(({ id, bucket: seen }) => (seen?.failure ? [{ id, ...seen.failure }] : []));
   const warnings = Array.from(
     Map.groupBy(failing, ({ message }) => message),
-    ([message, those]) => {
-      const [since] = those.map((one) => one.since).toSorted();
-      return `at ${those.map(({ id }) => id).join(', ')} since ${since}: ${message}`;
+    ([message, failures]) => {
+      const [since] = failures.map((failure) => failure.since).toSorted();
+      return `at ${failures.map(({ id }) => id).join(', ')} since ${since}: ${message}`;
     },
   );
   const damaged = bucket.details?.damagedBlobs ?? 0;
@@ -62,7 +63,7 @@ export function bucketWarnings({ bucket, members }: StorageView): readonly strin
   return warnings;
 }
 
-/** Null if the sizes are complete. */
+/** Returns a warning that the sizes are too low because members were not counted, or null if they are complete. */
 export function incompleteText({ uncountedMembers, bucket }: StorageView): string | null {
   if (uncountedMembers === 0) return null;
   const sizes = bucket === undefined ? 'the sizes' : 'the sizes on the disks';
@@ -73,7 +74,10 @@ export function formatAmount(unit: LimitUseView['unit'], amount: number): string
   return unit === 'bytes' ? formatSize(amount) : formatNumber(amount);
 }
 
-/** The limits with a warning, and after them the fullest, up to this number of rows. @param limits in their given order */
+/**
+ * Returns all limits with a warning, and then the fullest ones until there are `rows` in all.
+ * @param limits the limits in the order in which the API returns them
+ */
 export function fullestLimits(limits: readonly LimitUseView[], rows: number): readonly LimitUseView[] {
-  return limits.filter(({ warning, used }, at) => warning !== null || (at < rows && used > 0));
+  return limits.filter(({ warning, used }, index) => warning !== null || (index < rows && used > 0));
 }

@@ -1,10 +1,15 @@
 import type { ExplanationView } from '../views/views.ts';
 
+/** The explanation of a queued job. */
 export type Queued = Extract<ExplanationView, { state: 'queued' }>;
+/** What one pool does, or does not do, for a queued job. */
 export type PoolOutlook = NonNullable<Queued['pools']>[number];
-/** A pause or a limit, against which no machine helps. */
+/** A paused queue or a limit, which holds a job back however many machines there are. */
 export type Hold = Extract<Queued['reasons'][number], { kind: 'paused' | 'limit' }>;
-/** Clusters before 0.4.0 do not report the amounts of the runners that are `short`, and count paused ones as draining. */
+/**
+ * The reason why some runners cannot take a job. The kinds `short` and `drainingOrPaused` are for clusters before
+ * 0.4.0, which do not report the amounts of busy runners and count paused ones as draining.
+ */
 export type Obstacle =
   | NonNullable<Queued['obstacles']>[number]
   | { readonly kind: 'short'; readonly resource: string; readonly wanted: number; readonly runners: number }
@@ -22,7 +27,7 @@ export type Cause =
   | ({ readonly kind: 'claim' } & NonNullable<Queued['claim']>)
   | { readonly kind: 'turn' | 'parents' }
   | { readonly kind: 'newMachine'; readonly pool: PoolOutlook }
-  /** `pool` suits the job, but does not grow. */
+  /** No runner can take the job. `pool` is a pool that suits the job but does not grow. */
   | (Lack & { readonly pool: PoolOutlook | undefined });
 
 const LACKS: Readonly<Record<Obstacle['kind'], Lack['kind'] | 'closed'>> = {
@@ -42,7 +47,10 @@ const LACKS: Readonly<Record<Obstacle['kind'], Lack['kind'] | 'closed'>> = {
   short: 'busy',
 };
 
-/** What lasts until something is changed comes before what passes by itself. */
+/**
+ * Returns the decisive reason why a job is queued. A reason that lasts until something is changed takes precedence over
+ * one that passes by itself.
+ */
 export function causeOf(queued: Queued): Cause {
   const { claim, fitting, reasons, pools = [] } = queued;
   const holds = holdsOf(queued);
@@ -61,7 +69,7 @@ export function causeOf(queued: Queued): Cause {
     : { ...lack, pool: stuck };
 }
 
-/** Whether the job cannot start until something is changed, as opposed to waiting for its turn or for a new machine. */
+/** Returns whether the job cannot start until something is changed, as opposed to waiting for its turn or a machine. */
 export function isBlocked(explanation: ExplanationView): boolean {
   if ('deadlock' in explanation) return true;
   if (explanation.state !== 'queued') return false;
@@ -74,6 +82,7 @@ export function isBlocked(explanation: ExplanationView): boolean {
   );
 }
 
+/** Returns the pauses and limits that hold a job back. */
 export function holdsOf({ reasons }: Queued): readonly Hold[] {
   return reasons.filter((reason) => reason.kind === 'paused' || reason.kind === 'limit');
 }
@@ -82,6 +91,7 @@ function isLasting(hold: Hold): boolean {
   return hold.kind === 'paused' || hold.wanted > hold.most;
 }
 
+/** Returns whether a pool starts machines for the job, or would if they were needed. */
 export function isProviding({ outlook, starting, problem }: PoolOutlook): boolean {
   if (outlook === 'unsuitable' || problem !== undefined) return false;
   return outlook === 'open' || outlook === 'notNeeded' || starting !== undefined;
@@ -93,21 +103,25 @@ function isStuck({ outlook, problem }: PoolOutlook): boolean {
 
 function lackOf(queued: Queued): Lack {
   const all = obstaclesOf(queued);
-  const of = (...kinds: string[]): readonly Obstacle[] => all.filter(({ kind }) => kinds.includes(LACKS[kind]));
-  if (queued.able === 0) return { kind: 'unsuitable', obstacles: of('unsuitable', 'busy') };
-  const hasReady = of('busy').length > 0 || of('unavailable').length === 0 || countRunners(all) < queued.runners;
+  const withLack = (...kinds: string[]): readonly Obstacle[] => all.filter(({ kind }) => kinds.includes(LACKS[kind]));
+  if (queued.able === 0) return { kind: 'unsuitable', obstacles: withLack('unsuitable', 'busy') };
+  const hasReady =
+    withLack('busy').length > 0 || withLack('unavailable').length === 0 || countRunners(all) < queued.runners;
   const kind = hasReady ? 'busy' : 'unavailable';
-  return { kind, obstacles: of(kind) };
+  return { kind, obstacles: withLack(kind) };
 }
 
-/** For a cluster before 0.4.0 they are derived from the reasons, and may count a runner several times. */
+/**
+ * Returns the obstacles of the runners. For a cluster before 0.4.0 they are derived from the reasons, and may count a
+ * runner several times.
+ */
 export function obstaclesOf(queued: Queued): readonly Obstacle[] {
   if (queued.obstacles !== undefined) return queued.obstacles;
   const [unmet] = unmetRequirements(queued);
   return [...absentRunners(queued), ...(unmet === undefined ? obstaclesOfReady(queued) : [unmet])];
 }
 
-/** Those that no ready runner meets. The obstacles contain only one of them. */
+/** Returns all requirements of the job that no ready runner meets. `obstaclesOf` includes only one of them. */
 export function unmetRequirements(queued: Queued): readonly Obstacle[] {
   const ready = countReady(queued);
   return obstaclesOfReady(queued).filter(({ kind, runners }) => LACKS[kind] === 'unsuitable' && runners >= ready);

@@ -3,14 +3,17 @@ import { describeExplanation, withoutState } from './describe-explanation.ts';
 import { describeRemedy, remedyFor } from './remedy.ts';
 import { isBlocked } from './wait-cause.ts';
 
-/** Shorter waits cause no request. */
+/** The interval between two checks. A shorter wait causes no request. */
 export const CHECK_EVERY_MS = 5_000;
-/** The patience for logs, in which ordinary queueing would be noise. */
+/** How long a delay must last before it is reported in a log, where ordinary queueing would be noise. */
 export const LOG_PATIENCE_MS = 30_000;
-/** The interval for one job grows to this many checks, because many clients may wait at once. */
+/**
+ * The interval between two explanations of one job grows to this many checks, because many clients may wait at once.
+ */
 const INTERVAL_MAX_CHECKS = 3;
-/** The other jobs get their turn in later checks. */
+/** The number of jobs that one check explains. The other jobs get their turn in later checks. */
 const JOBS_PER_CHECK = 4;
+/** The length of the chain of dependencies that is searched for a blocked job. */
 const DEPENDENCY_DEPTH = 4;
 
 /** Why a job has not started. */
@@ -20,13 +23,15 @@ export interface WaitNotice {
   readonly job: string;
   /** A summary, followed by indented details. */
   readonly lines: readonly string[];
+  /** What the user can do next. */
   readonly next: string;
 }
 
+/** The jobs for which a user waits. */
 export interface Awaited {
-  /** Those that may not have started. */
+  /** The jobs that may not have started yet. */
   readonly jobs: readonly { readonly id: string; readonly name?: string }[];
-  /** While other jobs of the same work run, only blocked jobs are reported. */
+  /** The number of running jobs of the same work. While there are any, only blocked jobs are reported. */
   readonly running?: number;
 }
 
@@ -37,7 +42,7 @@ interface Watched {
   since: number;
 }
 
-/** Null: the job is unknown, hidden from the caller, or cannot be explained now. */
+/** Explains a job. Resolves to null if the job is unknown, is hidden from the caller, or cannot be explained now. */
 type Explain = (id: string) => Promise<ExplanationView | null>;
 
 /** Decides what to report to a user who waits for jobs. Each reason is reported once, however many jobs have it. */
@@ -48,13 +53,16 @@ export class WaitNotices {
   #watched = new Map<string, Watched>();
   #checks = 0;
 
-  /** @param patienceMs how long a job must have been seen with the same delay */
+  /** @param patienceMs how long a job must have been delayed for the same reason before that is reported */
   constructor(explain: Explain, { patienceMs }: { readonly patienceMs: number }) {
     this.#explain = explain;
     this.#patienceMs = patienceMs;
   }
 
-  /** To be called every `CHECK_EVERY_MS`. @param now milliseconds of a monotonic clock */
+  /**
+   * Returns the notices that are new since the last check. The caller calls this every `CHECK_EVERY_MS`.
+   * @param now the time of a monotonic clock, in milliseconds
+   */
   async check({ jobs, running = 0 }: Awaited, now: number): Promise<readonly WaitNotice[]> {
     const notices: WaitNotice[] = [];
     for (const { id, name = id, watched } of this.#takeDue(jobs)) {
@@ -73,7 +81,8 @@ export class WaitNotices {
   }
 
   #takeDue(jobs: Awaited['jobs']) {
-    const check = (this.#checks += 1);
+    this.#checks += 1;
+    const check = this.#checks;
     const all = jobs.map((job) => ({
       ...job,
       watched: this.#watched.get(job.id) ?? { checks: 0, dueAtCheck: check, reason: null, since: 0 },
@@ -106,7 +115,10 @@ export function describeNotice({ lines: [summary, ...details], next }: WaitNotic
   return [`quorate: ${summary}`, ...details, `  next: ${next}`];
 }
 
-/** Identifies a reason without the amounts and plurals that change while it lasts. Null: the job does not wait. */
+/**
+ * Returns a key for the reason why a job waits, or null if it does not wait. The key omits the amounts and plurals that
+ * change while the reason lasts.
+ */
 function reasonOf(explanation: ExplanationView): string | null {
   if (isBlocked(explanation)) return remedyFor(explanation)?.text.replaceAll(/ \d\S*|s\b/g, '') ?? 'blocked';
   if (explanation.state === 'waiting') return explanation.why;
