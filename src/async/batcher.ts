@@ -2,13 +2,13 @@ export interface Waiting<Item> {
   readonly item: Item;
 }
 
-/** Chooses the next batch, of at least one item. They are given in the order of their arrival. */
+/** Chooses the next batch, which must have at least one item, from the waiting items in the order of their arrival. */
 export type SelectBatch<Item> = (waiting: Iterable<Waiting<Item>>) => readonly Waiting<Item>[];
 
 export interface BatchPolicy<Item> {
-  /** Each batch waits for this while further items arrive. It must not reject. Default: one microtask. */
+  /** Delays each batch so that further items can arrive. It must not reject. Default: a delay of one microtask. */
   readonly gather?: () => Promise<unknown>;
-  /** Default: all items that wait. */
+  /** Chooses the items of the next batch. Default: all waiting items. */
   readonly select?: SelectBatch<Item>;
   /** How many batches may run at a time. Default: one. */
   readonly atOnce?: number;
@@ -35,7 +35,10 @@ export class Batcher<Item, Result = void> {
     return this.#waiting.size;
   }
 
-  /** @returns the result of the item's batch @throws the error of that batch */
+  /**
+   * Adds an item to a later batch, and resolves to the result of that batch.
+   * @throws the error of that batch
+   */
   add(item: Item): Promise<Result> {
     const caller = Promise.withResolvers<Result>();
     this.#waiting.set({ item }, caller);

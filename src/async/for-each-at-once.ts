@@ -12,10 +12,10 @@ export async function forEachAtOnce<Item>(
   try {
     for await (const item of items) {
       if (errors.length > 0) break;
-      const one: Promise<unknown> = work(item)
+      const task: Promise<unknown> = work(item)
         .catch((error: unknown) => errors.push(error))
-        .then(() => running.delete(one));
-      running.add(one);
+        .then(() => running.delete(task));
+      running.add(task);
       if (running.size >= atOnce) await Promise.race(running);
       if (errors.length > 0) break;
     }

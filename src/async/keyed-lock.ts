@@ -9,7 +9,7 @@ export class KeyedLock<Item> {
     this.#keyOf = keyOf;
   }
 
-  /** The keys for which work runs or waits. */
+  /** The keys for which work is running or waiting. */
   get locked(): Pick<ReadonlySet<string>, 'size' | 'has' | 'keys'> {
     return this.#tails;
   }
@@ -22,12 +22,12 @@ export class KeyedLock<Item> {
   async runAll<Result>(items: readonly Item[], work: () => Promise<Result>): Promise<Result> {
     const keys = items.map((item) => this.#keyOf(item));
     const before = Promise.allSettled(new Set(keys.map((key) => this.#tails.get(key) ?? UNLOCKED)));
-    const mine = before.then(work);
-    for (const key of keys) this.#tails.set(key, mine);
+    const result = before.then(work);
+    for (const key of keys) this.#tails.set(key, result);
     try {
-      return await mine;
+      return await result;
     } finally {
-      for (const key of keys) if (this.#tails.get(key) === mine) this.#tails.delete(key);
+      for (const key of keys) if (this.#tails.get(key) === result) this.#tails.delete(key);
     }
   }
 }

@@ -2,8 +2,8 @@ import { sleep } from './sleep.ts';
 
 export interface RetryOptions {
   /**
-   * How long to wait after a failure, or null to give up. `backoffMs` computes growing delays.
-   * @param retries how many retries came before: 0 after the first failure
+   * Returns how long to wait after a failure, or null to give up. `backoffMs` computes growing delays.
+   * @param retries the number of earlier retries, which is 0 after the first failure
    */
   readonly delayMs: (error: unknown, retries: number) => number | null;
   readonly signal?: AbortSignal | undefined;
@@ -25,12 +25,14 @@ export async function retry<Result>(step: () => Promise<Result>, { delayMs, sign
   }
 }
 
-/** A try that hangs counts as at most this part of the time: the next one may reach another member. */
+/**
+ * One try uses up at most this fraction of the time, even if it hangs, because the next try may reach another member.
+ */
 const TRY_PART = 1 / 8;
 
 /**
- * Limits for how long a step is repeated, from its first failure on.
- * @returns a function to call after each failure, which is false once the time is over
+ * Limits how long a step is repeated, counted from its first failure.
+ * @returns a function to call after each failure, which returns false once the time is over
  */
 export function patience(ms: number, clock: () => number): () => boolean {
   let leftMs = ms;

@@ -8,7 +8,10 @@ export class Semaphore {
     this.#places = places;
   }
 
-  /** @param weight how many places the work needs. If there are not that many, it runs alone */
+  /**
+   * Runs the work once enough places are free.
+   * @param weight the number of places that the work needs; work that needs more than there are runs alone
+   */
   async run<Result>(work: () => Promise<Result>, weight = 1): Promise<Result> {
     if (!this.#tryTake(weight)) await this.#wait(weight);
     try {
@@ -19,7 +22,7 @@ export class Semaphore {
   }
 
   /**
-   * Takes a place for work that is not one function.
+   * Waits for one place, for work that is not a single function.
    * @returns a function that frees the place; further calls of it do nothing
    * @throws the reason of the signal
    */

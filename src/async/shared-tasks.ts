@@ -10,18 +10,22 @@ interface Task<Result> {
 export class SharedTasks<Result = void> {
   readonly #tasks = new Map<string, Task<Result>>();
 
-  /** The result of the task that is running for this key, if any. */
+  /** Returns the result of the task that is running for this key, or undefined if there is none. */
   running(key: string): Promise<Result> | undefined {
     return this.#tasks.get(key)?.result;
   }
 
-  /** Starts the task, or joins the one that is running. @throws the error of the task */
+  /**
+   * Starts the task, or joins the one that is running for this key.
+   * @throws the error of the task
+   */
   run(key: string, start: () => Promise<Result>): Promise<Result> {
     return this.#join(key, () => start()).result;
   }
 
   /**
-   * As `run`, but the caller leaves when its signal aborts. The signal of the task aborts once no caller is left.
+   * Works like `run`, but the caller stops waiting when its signal aborts. The signal of the task aborts once no caller
+   * is left.
    * @throws the error of the task, or the reason of the caller's signal
    */
   async runAbortable(key: string, signal: AbortSignal, start: (stop: AbortSignal) => Promise<Result>): Promise<Result> {

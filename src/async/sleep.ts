@@ -1,10 +1,13 @@
 export interface SleepOptions {
   readonly signal?: AbortSignal | undefined;
-  /** False: the timer does not keep a process of Node running. */
+  /** If false, the timer does not keep a Node process running. */
   readonly ref?: boolean;
 }
 
-/** Waits for this time. @throws the reason of the signal, as soon as it aborts */
+/**
+ * Waits for this time.
+ * @throws the reason of the signal, as soon as it aborts
+ */
 export async function sleep(ms: number, options: SleepOptions = {}): Promise<void> {
   await sleepOrAbort(ms, options);
   options.signal?.throwIfAborted();
@@ -20,7 +23,7 @@ export function sleepOrAbort(ms: number, { signal, ref = true }: SleepOptions): 
       resolve();
     };
     const timer = setTimeout(wake, ms);
-    // In a browser it is a number, and keeps nothing running.
+    // In a browser the timer is a number, which has no `unref` and keeps nothing running.
     if (!ref) (timer as unknown as { unref?(): void }).unref?.();
     signal?.addEventListener('abort', wake);
   });

@@ -9,7 +9,8 @@ export class Condition {
 
   /** Resolves at the next notification. */
   next(): Promise<void> {
-    return (this.#next ??= new Promise((resolve) => (this.#resolve = resolve)));
+    this.#next ??= new Promise((resolve) => (this.#resolve = resolve));
+    return this.#next;
   }
 
   notify(): void {

@@ -1,4 +1,4 @@
-/** `Promise.withResolvers` for code that is part of the client, because Node 20 lacks it. */
+/** Replaces `Promise.withResolvers` in code that is part of the client, because Node 20 lacks it. */
 export function withResolvers<Value>(): PromiseWithResolvers<Value> {
   let resolve!: PromiseWithResolvers<Value>['resolve'];
   let reject!: PromiseWithResolvers<Value>['reject'];

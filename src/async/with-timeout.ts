@@ -1,5 +1,6 @@
 import { withResolvers } from './with-resolvers.ts';
 
+/** The result of `withTimeout` if the time has run out. */
 export const TIMED_OUT: unique symbol = Symbol('timed out');
 
 /**

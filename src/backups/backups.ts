@@ -2,23 +2,24 @@ import type { NodeId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 import type { StoredCredentials } from './s3-address.ts';
 
+/** The maximum length of the recorded error of a backup. */
 export const BACKUP_ERROR_LENGTH = 1000;
-/** For this long after a complete backup has succeeded or failed, those without content are not recorded. */
+/** For this long after a full backup has succeeded or failed, backups without content are not recorded. */
 export const COMPLETE_BACKUP_MS = 31 * 24 * 60 * 60 * 1000;
-/** The key of the only record in each of the two tables. */
+/** The key of the only record in the table of the last backups, and in that of the schedule. */
 export const ONLY = 'cluster';
-/** What the secrets of the schedule are encrypted as. No project begins with a blank. */
+/** The name under which the secrets of the schedule are encrypted. No real project begins with a blank. */
 export const BACKUP_SECRETS_NAME = { project: ' backups', name: 'schedule' } as const;
 
 export interface BackupAttempt {
-  /** `state`: a single file without content. */
+  /** What the backup contains. `state` is a single file without content. */
   readonly scope: 'full' | 'state';
   readonly target: string;
 }
 
 export interface BackupSuccess extends BackupAttempt {
   readonly at: Timestamp;
-  /** Null for a single file. */
+  /** The id of the backup, or null if it is a single file. */
   readonly id: string | null;
 }
 
@@ -27,9 +28,9 @@ export interface BackupFailure extends BackupAttempt {
   readonly error: string;
 }
 
-/** Of manual and scheduled backups alike. */
+/** The last successful and the last failed backup, whether manual or scheduled. */
 export interface LastBackups {
-  /** A restored or recovered cluster has another id, and no backup yet. */
+  /** The cluster that made these backups. A restored or recovered cluster has another id, and thus no backup yet. */
   readonly clusterId: string;
   readonly success: BackupSuccess | null;
   readonly failure: BackupFailure | null;
@@ -39,7 +40,7 @@ export interface BackupSettings {
   readonly cron: string;
   readonly timeZone: string;
   readonly target: string;
-  /** Null: all. */
+  /** The number of backups to keep, or null to keep all. */
   readonly keep: number | null;
   /** `BackupSecrets` as JSON, encrypted. */
   readonly sealed: string;
@@ -49,19 +50,25 @@ export interface BackupSettings {
 
 export interface BackupSecrets {
   readonly passphrase?: string | undefined;
-  /** Absent: those that the member finds on its machine. */
+  /** The credentials for S3. If they are absent, the member uses those that it finds on its machine. */
   readonly credentials?: StoredCredentials | undefined;
 }
 
 export interface BackupSchedule extends BackupSettings {
-  /** A restored or recovered copy of the cluster has another id, and must not write to the target of the original. */
+  /**
+   * The cluster that set the schedule. A restored or recovered copy has another id, and must not write to the target of
+   * the original.
+   */
   readonly clusterId: string;
-  /** The log index at which it was set. */
+  /** The log index at which the schedule was set. */
   readonly revision: number;
-  /** It does not change until a backup has ended, so the next leader finds it. Null: the expression has no more times. */
+  /**
+   * When the next backup is due, or null if the cron expression has no more times. The time does not change until a
+   * backup has ended, so that the next leader finds it.
+   */
   readonly dueAt: Timestamp | null;
   readonly run: ScheduledRun | null;
-  /** Null until the first backup of this revision has ended. */
+  /** The result of the last backup, or null until the first backup of this revision has ended. */
   readonly last: { readonly at: Timestamp; readonly id: string | null; readonly error: string | null } | null;
   /** Whether a backup of this revision was completed, so that the target must exist. */
   readonly hasBackup: boolean;
@@ -72,6 +79,6 @@ export interface BackupSchedule extends BackupSettings {
 export interface ScheduledRun {
   readonly node: NodeId;
   readonly startedAt: Timestamp;
-  /** Chosen by the member. */
+  /** The id of the run, which the member chooses. */
   readonly id: string;
 }

@@ -2,21 +2,21 @@ import { Rejection } from '../base/errors.ts';
 
 const OPTIONS = {
   addressing: /^(path|virtual)$/,
-  /** Other services than AWS have algorithms of their own. */
+  /** The pattern is open, because services other than AWS have algorithms of their own. */
   sse: /^[\w:/]+$/,
   'sse-kms-key-id': /^[\w:/.-]+$/,
 };
 
-/** What follows the question mark of an address. */
+/** The options that follow the question mark in an address. */
 export type S3Options = { readonly [Name in keyof typeof OPTIONS]?: string };
 
 export interface S3Address extends S3Options {
   readonly bucket: string;
-  /** Empty, or it ends with a slash. */
+  /** The prefix of all keys. It is empty or ends with a slash. */
   readonly prefix: string;
 }
 
-/** A permanent key that the cluster stores, with the place at which it is valid. */
+/** A permanent key that the cluster stores, with the region and endpoint at which it is valid. */
 export interface StoredCredentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
@@ -25,10 +25,16 @@ export interface StoredCredentials {
 }
 
 const START = 's3://';
-/** These characters need no escaping in a URL, on which services disagree. */
+/**
+ * The form of a bucket or of a part of a prefix. It avoids characters that URLs escape, because services disagree on
+ * how to do that.
+ */
 const NAME = /^\w[\w.-]*$/;
 
-/** Returns null for a folder. The messages do not repeat the text, which may contain a password. */
+/**
+ * Parses the target of a backup, and returns null if it is a folder.
+ * @throws Rejection `invalidRequest`, whose message does not repeat the text, because that may contain a password
+ */
 export function parseS3Address(target: string): S3Address | null {
   if (!target.startsWith(START)) {
     if (target !== '' && !/^(\w+:\/\/|s3:)/i.test(target)) return null;
@@ -43,7 +49,9 @@ export function parseS3Address(target: string): S3Address | null {
   throw new Rejection('invalidRequest', 'the names in s3://BUCKET/PREFIX consist of letters, digits and ._-');
 }
 
-/** `s3://BUCKET/PREFIX`, without options or a slash at its end. Two addresses of the same objects have the same one. */
+/**
+ * Returns `s3://BUCKET/PREFIX` without options or a final slash, which is equal for two addresses of the same objects.
+ */
 export function locationOf(address: string): string {
   return address.replace(/\/?(\?.*)?$/, '');
 }
@@ -64,7 +72,7 @@ function parseOptions(query: string): S3Options {
   return options;
 }
 
-/** Returns the URL without a slash at its end. */
+/** Validates the URL of an S3 endpoint, and returns it without a final slash. */
 export function checkEndpoint(endpoint: string): string {
   const isPlain = /^https?:\/\/[\w.:[\]-]+(\/[\w./-]*)?$/.test(endpoint) && URL.canParse(endpoint);
   if (isPlain) return endpoint.replace(/\/$/, '');

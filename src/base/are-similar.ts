@@ -1,4 +1,4 @@
-/** Apart from case and separators, they differ in one short run of letters. */
+/** Returns whether two names differ only in one short run of letters, apart from case and separators. */
 export function areSimilar(known: string, given: string): boolean {
   const a = plain(known);
   const b = plain(given);
@@ -6,7 +6,9 @@ export function areSimilar(known: string, given: string): boolean {
   let same = 0;
   while (same < shorter && a[same] === b[same]) same += 1;
   for (let back = 1; same < shorter && a.at(-back) === b.at(-back); back += 1) same += 1;
-  return Math.max(a.length, b.length) - same <= (shorter <= 3 ? 1 : Math.max(2, Math.floor(shorter / 2.5)));
+  const differing = Math.max(a.length, b.length) - same;
+  const allowed = shorter <= 3 ? 1 : Math.max(2, Math.floor(shorter / 2.5));
+  return differing <= allowed;
 }
 
 function plain(name: string): string {

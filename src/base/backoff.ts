@@ -4,12 +4,14 @@ export interface BackoffLimits {
   readonly maxMs: number;
 }
 
-/** With more doublings, a delay of zero would become NaN. */
+/**
+ * The limit on the exponent. Without it, the power would overflow to Infinity, and a delay of zero would become NaN.
+ */
 const MAX_DOUBLINGS = 52;
 
 /**
- * A delay that doubles with each retry, up to a maximum. `apply` uses it, so its results must not change.
- * @param retries how many retries came before: 0 for the first delay
+ * Returns a delay that doubles with each retry, up to a maximum. `apply` uses it, so its results must not change.
+ * @param retries the number of earlier retries, which is 0 for the first delay
  */
 export function backoffMs(retries: number, { minMs, maxMs }: BackoffLimits): number {
   return Math.min(maxMs, minMs * 2 ** Math.min(retries, MAX_DOUBLINGS));

@@ -1,12 +1,12 @@
 /**
- * The values of a map in the order of their keys. Lists for clients need it: a table of the state is in the order of
- * insertion until its node restarts, so its own order differs between members.
+ * Returns the values of a map in the order of their keys. Lists for clients need this: a table of the state is in the
+ * order of insertion until its node restarts, so its own order differs between members.
  */
 export function valuesByKey<Value>(map: ReadonlyMap<string, Value>): Value[] {
   return [...map].toSorted(byKey).map(([, value]) => value);
 }
 
-/** Compares entries of a map. */
+/** Orders the entries of a map by their keys. */
 export function byKey([one]: readonly [string, unknown], [other]: readonly [string, unknown]): number {
   return one < other ? -1 : 1;
 }

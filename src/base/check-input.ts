@@ -5,7 +5,9 @@ import { fieldPath } from './fields.ts';
 
 type Issue = z.core.$ZodIssue;
 
-/** No schema has more levels, so what is deeper is refused or ignored anyway. */
+/**
+ * The depth to which input is searched for `__proto__`. No schema is deeper, so deeper fields are refused or ignored.
+ */
 const DEPTH_MAX = 16;
 
 const TYPE_NAMES: Readonly<Record<string, string>> = {
@@ -36,7 +38,7 @@ export function checkInput<Schema extends z.ZodType>(
   throw explain?.(issues) ?? toRejection(issues[0]);
 }
 
-/** Applies where the schema has no message of its own. Undefined keeps the library's message. */
+/** Returns the message for an issue that has none from its schema, or undefined to keep the library's message. */
 function describeWrongType(issue: z.core.$ZodRawIssue): string | undefined {
   if ((issue.path ?? []).length === 0) return undefined;
   if (issue.input === undefined) return 'is required';
@@ -67,7 +69,10 @@ function unknownField(path: readonly PropertyKey[]): Rejection {
   return new Rejection('unknownField', `there is no field ${field}`, { field });
 }
 
-/** The path of a field `__proto__`, which JSON.parse treats as any other and a schema would drop silently. */
+/**
+ * Returns the path of a field named `__proto__`, or null. JSON.parse accepts such a field like any other, and a schema
+ * would drop it silently.
+ */
 function findProto(value: unknown, depthLeft: number): readonly PropertyKey[] | null {
   if (typeof value !== 'object' || value === null || depthLeft === 0) return null;
   if (Object.hasOwn(value, '__proto__')) return ['__proto__'];
@@ -80,22 +85,19 @@ function findProto(value: unknown, depthLeft: number): readonly PropertyKey[] | 
 }
 
 /**
- * For `checkInput`: reports an unknown field before any other fault, which it may have caused, and names the field that
- * was probably meant.
+ * Returns the rejection for an unknown field, with the name that was probably meant, or null if all fields are known.
+ * As the `explain` of `checkInput`, it reports an unknown field before other faults, which that field may have caused.
  */
 export function misspeltField(schema: z.ZodType, issues: readonly Issue[]): Rejection | null {
-  const issue = issues.find((one) => one.code === 'unrecognized_keys');
+  const issue = issues.find((other) => other.code === 'unrecognized_keys');
   if (issue === undefined) return null;
   const [given = ''] = issue.keys;
   const field = fieldPath([...issue.path, given]);
   const known = fieldsAt(schema, issue.path);
-  // A field of another member of a union is spelt correctly.
+  // A field that belongs to another member of a union is spelt correctly, so it gets no suggestion.
   const meant = known.includes(given) ? undefined : known.find((name) => areSimilar(name, given));
-  return new Rejection(
-    'unknownField',
-    `there is no field ${field}${meant === undefined ? '' : `; did you mean ${meant}?`}`,
-    { field },
-  );
+  const suggestion = meant === undefined ? '' : `; did you mean ${meant}?`;
+  return new Rejection('unknownField', `there is no field ${field}${suggestion}`, { field });
 }
 
 function fieldsAt(schema: z.core.$ZodType | undefined, path: readonly PropertyKey[]): string[] {

@@ -23,7 +23,7 @@ export type Shape<All extends Fields> = Flat<
   }
 >;
 type Flat<Value> = { readonly [Name in keyof Value]: Value[Name] };
-/** For a type that is declared elsewhere: one check for each field, so that none is forgotten. */
+/** One check for each field of a type that is declared elsewhere, so that no field is forgotten. */
 export type ChecksOf<Value> = { readonly [Name in keyof Value]-?: Check<Value[Name]> };
 
 /** The last moment that a Date can represent. */
@@ -41,16 +41,16 @@ export const isString = (value: unknown): value is string => typeof value === 's
 export const isName = textOf(LIMITS.nameLength);
 export const isId = (value: unknown): value is string =>
   isString(value) && value.length <= MAX_ID_LENGTH && value !== '';
-/** Keys of records join several of these with a blank. */
+/** Checks a part of a record's key. Keys join their parts with blanks, so a part must contain none. */
 export const isKeyPart = where(isId, (id) => !id.includes(' '));
 
 export const isNodeId = isId as Check<NodeId>;
 export const isIncarnation = isId as Check<Incarnation>;
 export const isTokenId = isId as Check<TokenId>;
-/** An id that is only looked up may have any form. */
+/** Accepts a job id of any form, which is enough for an id that is only looked up. */
 export const isAnyJobId = isId as Check<JobId>;
 export const isAnyGroupId = isId as Check<GroupId>;
-/** An id under which something is stored must be well-formed. */
+/** Accepts only a well-formed job id, as is required of an id under which something is stored. */
 export const isNewJobId = (value: unknown): value is JobId => isString(value) && isJobId(value);
 export const isNewGroupId = (value: unknown): value is GroupId => isString(value) && isGroupId(value);
 
@@ -58,7 +58,7 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** A value that also meets a condition. */
+/** Returns a check for values that pass `check` and also meet a condition. */
 export function where<Value>(check: Check<Value>, condition: (value: Value) => boolean): Check<Value> {
   return (value): value is Value => check(value) && condition(value);
 }
@@ -75,13 +75,13 @@ export function matching(pattern: RegExp): Check<string> {
   return (value): value is string => isString(value) && pattern.test(value);
 }
 
-/** One of these constants. */
+/** Returns a check that accepts only these constants. */
 export function oneOf<const Values extends readonly unknown[]>(...values: Values): Check<Values[number]> {
   const known = new Set(values);
   return (value): value is Values[number] => known.has(value);
 }
 
-/** A value that passes at least one of the checks. */
+/** Returns a check for values that pass at least one of the checks. */
 export function anyOf<All extends readonly Check[]>(...checks: All): Check<Checked<All[number]>> {
   return (value): value is Checked<All[number]> => checks.some((check) => check(value));
 }
@@ -99,12 +99,12 @@ export function listOf<Item>(maxLength: number, check: Check<Item>): Check<reado
     Array.isArray(value) && value.length <= maxLength && value.every((item) => check(item));
 }
 
-/** An object with any names. */
+/** Returns a check for objects with any field names, whose values all pass `check`. */
 export function recordOf<Part>(check: Check<Part>): Check<Readonly<Record<string, Part>>> {
   return (value): value is Record<string, Part> => isObject(value) && Object.values(value).every((part) => check(part));
 }
 
-/** An object whose named fields pass; further fields are ignored. */
+/** Returns a check for objects whose named fields pass their checks. Further fields are ignored. */
 export function shape<All extends Fields>(fields: All): Check<Shape<All>> {
   const entries = Object.entries(fields);
   return (value): value is Shape<All> => {
@@ -114,12 +114,12 @@ export function shape<All extends Fields>(fields: All): Check<Shape<All>> {
   };
 }
 
-/** Fields that all have the same check. */
+/** Returns fields with these names that all have the same check. */
 export function eachOf<Name extends string, One extends Check>(names: readonly Name[], check: One): Record<Name, One> {
   return Object.fromEntries(names.map((name) => [name, check])) as Record<Name, One>;
 }
 
-/** An object that has only named fields, any of which may be absent. */
+/** Returns a check for objects that have only the named fields, any of which may be absent. */
 export function partialShape<All extends Fields>(fields: All): Check<Partial<Shape<All>>> {
   return (value): value is Partial<Shape<All>> =>
     isObject(value) &&
@@ -132,7 +132,7 @@ type Variants<Kinds extends Readonly<Record<string, Fields>>> = {
   [Kind in keyof Kinds]: Variant<Kind, Kinds[Kind]>;
 }[keyof Kinds];
 
-/** A tagged union: an object whose `kind` says which other fields it has. */
+/** Returns a check for a tagged union: an object whose `kind` says which other fields it has. */
 export function variants<Kinds extends Readonly<Record<string, Fields>>>(kinds: Kinds): Check<Variants<Kinds>> {
   const checks = new Map<unknown, Check>(Object.entries(kinds).map(([kind, fields]) => [kind, shape(fields)]));
   return (value): value is Variants<Kinds> => isObject(value) && checks.get(value['kind'])?.(value) === true;

@@ -1,12 +1,14 @@
-/** Longer texts are rarely equal, and V8 hashes very long ones only by their length. */
+/**
+ * The length up to which strings are shared. Longer ones are rarely equal, and V8 hashes very long ones only by length.
+ */
 const SHARED_TEXT_LENGTH = 1024;
 
 const NO_ITEMS: readonly never[] = Object.freeze([]);
 
 /**
- * Returns an equal value that takes about a third of the memory of a decoded one. The decoder builds large objects as hash tables,
- * and its strings are slices that keep their whole message alive. The copy has plain objects, and shares equal strings with
- * all other copies.
+ * Returns an equal value that takes about a third of the memory of a decoded one. The decoder builds large objects as
+ * hash tables, and its strings are slices that keep their whole message alive. The copy has plain objects, and shares
+ * equal strings with all other copies.
  *
  * Unlike `ownCopy`, this function keeps what JSON would lose, so the copy is stored as the same bytes.
  * @param earlier a compact value, whose parts are reused where `value` has the same ones
@@ -22,7 +24,9 @@ export function compactValue<Value>(value: Value, earlier?: Value): Value {
   return copy as Value;
 }
 
-/** V8 keeps one copy of each text that has been the name of a property, for as long as anything refers to it. */
+/**
+ * Interns a string. V8 keeps one copy of each string that has been a property name, as long as anything refers to it.
+ */
 function sharedText(text: string): string {
   if (text.length > SHARED_TEXT_LENGTH) return text;
   const holder = Object.create(null) as Record<string, true>;

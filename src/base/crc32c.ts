@@ -19,18 +19,18 @@ function lookUp(table: number, byte: number): number {
   return TABLES[table * 256 + (byte & 0xff)] ?? 0;
 }
 
-/** The CRC-32C of RFC 3720, as an unsigned number. */
+/** Returns the CRC-32C of RFC 3720 as an unsigned number. */
 export function crc32c(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const { length } = bytes;
   let crc = -1;
-  let at = 0;
-  for (; at + STEP_BYTES <= length; at += STEP_BYTES) {
-    const low = crc ^ view.getInt32(at, true);
-    const high = view.getInt32(at + 4, true);
+  let offset = 0;
+  for (; offset + STEP_BYTES <= length; offset += STEP_BYTES) {
+    const low = crc ^ view.getInt32(offset, true);
+    const high = view.getInt32(offset + 4, true);
     crc = lookUp(7, low) ^ lookUp(6, low >>> 8) ^ lookUp(5, low >>> 16) ^ lookUp(4, low >>> 24);
     crc ^= lookUp(3, high) ^ lookUp(2, high >>> 8) ^ lookUp(1, high >>> 16) ^ lookUp(0, high >>> 24);
   }
-  for (; at < length; at += 1) crc = lookUp(0, crc ^ view.getUint8(at)) ^ (crc >>> 8);
+  for (; offset < length; offset += 1) crc = lookUp(0, crc ^ view.getUint8(offset)) ^ (crc >>> 8);
   return ~crc >>> 0;
 }

@@ -12,7 +12,7 @@ interface Mark {
   readonly bytes: readonly number[];
 }
 
-/** The longer ones first, because the mark of UTF-32 begins with that of UTF-16. */
+/** The byte-order marks. Longer ones come first, because the mark of UTF-32 begins with that of UTF-16. */
 const MARKS: readonly Mark[] = [
   { encoding: 'utf-32', bytes: [0xff, 0xfe, 0, 0] },
   { encoding: 'utf-8', bytes: [0xef, 0xbb, 0xbf] },
@@ -24,9 +24,9 @@ const NEWLINE = 0x0a;
 const REMEDY = 'save it as UTF-8';
 
 /**
- * The text without its byte-order mark.
+ * Decodes a text, and returns it without its byte-order mark.
  * @param what names the text in errors, for example `the file jobs.json`
- * @throws Rejection `invalidRequest` with the cause and the place
+ * @throws Rejection `invalidRequest` with the cause and the position
  */
 export function decodeText(bytes: Uint8Array, what: string): string {
   const { encoding, markBytes } = encodingOf(bytes, what);
@@ -39,7 +39,7 @@ export function decodeText(bytes: Uint8Array, what: string): string {
 }
 
 /**
- * The same for a text that arrives in pieces: its bytes as UTF-8 without a byte-order mark. Bytes that are not UTF-8 pass
+ * Converts a text that arrives in pieces to UTF-8 without a byte-order mark. Bytes that are not valid UTF-8 pass
  * unchanged, because the caller that splits the text into lines can name the line.
  * @throws Rejection `invalidRequest` for UTF-16 that is damaged or has no mark
  */
@@ -73,14 +73,15 @@ export async function* toUtf8(chunks: AsyncIterable<Uint8Array>, what: string): 
   yield convert(new Uint8Array(0), false);
 }
 
+/** A byte that is not valid UTF-8, with its position. */
 export interface Place {
   readonly byte: number;
-  /** Both counted from 1; the column in bytes. */
+  /** The line and the column count from 1, and the column counts bytes. */
   readonly line: number;
   readonly column: number;
 }
 
-/** The first byte that does not belong to UTF-8; null when there is none. */
+/** Returns the first byte that is not valid UTF-8, or null if there is none. */
 export function findInvalidUtf8(bytes: Uint8Array): Place | null {
   if (isValid(bytes)) return null;
   let valid = 0;
@@ -90,15 +91,18 @@ export function findInvalidUtf8(bytes: Uint8Array): Place | null {
     if (isValid(bytes.subarray(0, middle), 'unfinished')) valid = middle;
     else invalid = middle;
   }
-  // The character that the found byte does not continue began up to three bytes before it.
-  let at = valid;
-  while (!isValid(bytes.subarray(0, at))) at -= 1;
-  const before = bytes.subarray(0, at);
+  // The search has found the byte that breaks a character. That character began up to three bytes earlier.
+  let offset = valid;
+  while (!isValid(bytes.subarray(0, offset))) offset -= 1;
+  const before = bytes.subarray(0, offset);
   const line = before.reduce((count, byte) => count + (byte === NEWLINE ? 1 : 0), 1);
-  return { byte: bytes[at] ?? 0, line, column: at - before.lastIndexOf(NEWLINE) };
+  return { byte: bytes[offset] ?? 0, line, column: offset - before.lastIndexOf(NEWLINE) };
 }
 
-/** @throws Rejection `invalidRequest` always */
+/**
+ * Reports an invalid byte.
+ * @throws Rejection `invalidRequest`, always
+ */
 export function refuseInvalidUtf8({ byte, line, column }: Place, what: string): never {
   const hex = byte.toString(16).toUpperCase().padStart(2, '0');
   throw new Rejection(
@@ -124,7 +128,7 @@ function notDecodable(text: Uint8Array, encoding: Encoding, what: string): Rejec
   return new Rejection('invalidRequest', `${what} is not valid UTF-16: ${REMEDY}`);
 }
 
-/** A second mark is text. */
+/** Returns a strict decoder. The caller has removed the byte-order mark, so a second one is kept as text. */
 function decoderOf(encoding: Encoding): TextDecoder {
   return new TextDecoder(encoding, { fatal: true, ignoreBOM: true });
 }
@@ -134,6 +138,7 @@ function isValid(bytes: Uint8Array, end: 'finished' | 'unfinished' = 'finished')
     decoderOf('utf-8').decode(bytes, { stream: end === 'unfinished' });
     return true;
   } catch {
+    // The decoder reports invalid bytes by throwing.
     return false;
   }
 }

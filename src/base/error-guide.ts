@@ -2,14 +2,17 @@ import type { FaultCode, HttpCode, RejectionCode } from './errors.ts';
 
 export interface ErrorGuide {
   readonly meaning: string;
-  /** What the user should do next; null: the message of the error says it. */
+  /** What the user should do next, or null if the message of the error already says it. */
   readonly remedy: string | null;
 }
 
 const RETRY = 'try again in a moment';
 const SHOW_MEMBERS = 'check the members: quorate cluster status';
 
-/** The meaning and remedy of each error. docs/reference/errors.md is generated from them; the command line shows the remedy. */
+/**
+ * The meaning and remedy of each error. docs/reference/errors.md is generated from this table, and the command line
+ * shows the remedy.
+ */
 export const ERROR_GUIDE: Readonly<Record<RejectionCode | FaultCode | HttpCode, ErrorGuide>> = {
   invalidRequest: { meaning: 'The request, or the field that `field` names, is invalid.', remedy: null },
   unknownField: {

@@ -59,6 +59,7 @@ export type RejectionCode =
   | 'stateDiffers'
   | 'quorumAtRisk';
 
+/** The codes of failures of a disk, a peer or a process. */
 export type FaultCode =
   | 'noLeader'
   | 'notLeader'
@@ -124,10 +125,11 @@ export class Rejection extends Error {
 }
 
 export interface FaultOptions extends ErrorOptions {
-  /** `machine`: this machine lacks a resource or its disk is broken, so that other work on it fails too. */
+  /** `machine` means that this machine lacks a resource or has a broken disk, so that other work on it fails too. */
   readonly causedBy?: 'machine' | null;
 }
 
+/** An error that says that a disk, a peer or a process has failed. */
 export class Fault extends Error {
   override readonly name = 'Fault';
   readonly code: FaultCode;
@@ -144,6 +146,7 @@ export class Fault extends Error {
   }
 }
 
+/** A bug: an invariant of the program does not hold. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
 }
@@ -153,16 +156,17 @@ export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }
 
+/** Marks a branch that the types rule out, such as the default of an exhaustive `switch`. */
 export function unreachable(value: never): never {
   throw new AssertionError(`unexpected ${JSON.stringify(value)}`);
 }
 
-/** The message of whatever was thrown. */
+/** Returns the message of whatever was thrown. */
 export function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** The code of an error, such as `ENOENT` from a system call. */
+/** Returns the code of an error, such as `ENOENT` from a system call. */
 export function errorCode(error: unknown): string | undefined {
   return (error as { readonly code?: string } | null | undefined)?.code;
 }

@@ -144,19 +144,19 @@ export const FEATURES = {
   /** The cluster assigns devices to attempts, and constraints can select them by their labels. */
   assignedDevices: 5,
 
-  // Abilities of a runner process. It outlives an upgrade of its node, so it has a level of its own.
+  // These are abilities of a runner process. It outlives an upgrade of its node, so it has a level of its own.
 
-  /** It can run jobs in other ways than as plain processes of its own user. */
+  /** The runner process can run jobs in other ways than as plain processes of its own user. */
   runnerIsolation: 2,
-  /** It gives devices to attempts. */
+  /** The runner process gives devices to attempts. */
   runnerDevices: 2,
-  /** It starts further processes in attempts. */
+  /** The runner process starts further processes in attempts. */
   runnerExec: 2,
-  /** It lets attempts wait for others. */
+  /** The runner process lets an attempt wait to take over the resources of another. */
   runnerSuccessors: 3,
-  /** It lets an attempt reach its own Android devices, and no others. */
+  /** The runner process lets an attempt reach its own Android devices, and no others. */
   runnerAdbRelay: 4,
-  /** It connects clients to the ports of attempts. */
+  /** The runner process connects clients to the ports of attempts. */
   runnerPorts: 5,
 
   // Workers and pools
@@ -301,10 +301,12 @@ export type Feature = keyof typeof FEATURES;
 /** The features that a value uses. An entry is written as `condition && 'feature'`. */
 export type UsedFeatures = readonly (Feature | false)[];
 
+/** Returns whether a cluster at this level may use the feature. */
 export function levelHas(level: number, feature: Feature): boolean {
   return level >= FEATURES[feature];
 }
 
+/** Returns the lowest level that has all these features. */
 export function levelNeededFor(features: UsedFeatures): number {
   let level = FIRST_LEVEL;
   for (const feature of features) if (feature !== false) level = Math.max(level, FEATURES[feature]);

@@ -6,7 +6,10 @@ import { normalizeTime } from './normalize-time.ts';
 
 /** Schemas for the fields of a job spec, which every other entrance uses for the same kind of value. */
 
-/** A string that is validated by its parser. The message of the parser's error is reported. */
+/**
+ * Returns the schema of a string that is validated by a parser, whose error message is reported.
+ * @param fault checks the parsed value further, and returns a message or null
+ */
 export function readBy<Value>(read: (text: string) => Value, fault: (value: Value) => string | null = () => null) {
   return z.string().superRefine((written, context) => {
     try {
@@ -33,7 +36,8 @@ export const labelValue = wellFormed.max(LIMITS.nameLength);
 export const commandWords = z.array(text).max(LIMITS.commandArguments);
 
 /**
- * What Kubernetes allows. Shells cannot read a variable such as `discovery.type`, but the programs that define it can.
+ * The name of an environment variable, as Kubernetes allows it. Shells cannot read a variable such as `discovery.type`,
+ * but the programs that define it can.
  */
 export const variableName = z
   .string()

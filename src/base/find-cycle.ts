@@ -1,5 +1,6 @@
 /**
- * A path whose last node equals its first one, or null. The search is iterative, because chains can be long.
+ * Returns a cycle as a path whose last node equals its first, or null if the graph has none. The search is iterative,
+ * because chains can be long.
  * @param edges the successors of each node
  */
 export function findCycle(edges: ReadonlyMap<string, readonly string[]>): readonly [string, ...string[]] | null {

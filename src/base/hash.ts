@@ -1,4 +1,4 @@
-/** The 32-bit FNV-1a hash of a string. */
+/** Returns the 32-bit FNV-1a hash of a string. */
 export function hash32(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i += 1) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);

@@ -21,15 +21,17 @@ export function isGroupId(text: string): text is GroupId {
 /** The ids that build tools may choose for their builds. They occur in paths and labels. */
 export const INVOCATION_ID = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 
+/** The number of hexadecimal digits at the end of an id that count the lines of a batch. */
 const COUNTED_DIGITS = 12;
 
 /**
- * The job id of a line of a batch: the line number is added to the last twelve digits of the base. `batchBase` makes
- * sure that they do not overflow.
+ * Returns the job id of a line of a batch, by adding the line number to the last twelve digits of the base. `batchBase`
+ * makes sure that they do not overflow.
  */
 export function lineId(base: JobId, line: number): JobId {
   const count = Number.parseInt(base.slice(-COUNTED_DIGITS), 16) + line;
-  return `${base.slice(0, -COUNTED_DIGITS)}${count.toString(16).padStart(COUNTED_DIGITS, '0').slice(-COUNTED_DIGITS)}` as JobId;
+  const digits = count.toString(16).padStart(COUNTED_DIGITS, '0').slice(-COUNTED_DIGITS);
+  return `${base.slice(0, -COUNTED_DIGITS)}${digits}` as JobId;
 }
 
 /** Turns a job id into a base for `lineId`, by limiting the first of its last twelve digits to 0–7. */
@@ -38,10 +40,10 @@ export function batchBase(id: JobId): JobId {
   return `${id.slice(0, -COUNTED_DIGITS)}${first.toString(16)}${id.slice(1 - COUNTED_DIGITS)}` as JobId;
 }
 
-/** Lines whose ids differ only in so many digits are known to belong together. */
+/** Two ids that differ only in this many final digits are taken to be lines of the same batch. */
 const NEIGHBOUR_DIGITS = 5;
 
-/** Whether a job id is that of a later line of the same batch. It does not recognise lines that are far away. */
+/** Returns whether a job id is that of a later line of the same batch. Lines that are far apart are not recognised. */
 export function isLaterLine(first: string, id: string): boolean {
   return id > first && id.startsWith(first.slice(0, -NEIGHBOUR_DIGITS));
 }

@@ -1,25 +1,30 @@
-// The limits that fill up as a cluster ages. Refusals, warnings, metrics, the doctor and the console all read this table.
+// This table describes the limits that fill up as a cluster ages. Refusals, warnings, metrics, the doctor and the
+// console all read it.
 
 export interface LimitGuide {
-  /** What the limit counts, as it follows "the limit on". */
+  /** What the limit counts, as a phrase that can follow "the limit on". */
   readonly what: string;
   readonly unit: 'count' | 'bytes';
   /** Who has the limit: the cluster, each project, or each member. */
   readonly of: 'cluster' | 'project' | 'member';
-  /** `refuses`: new work or records are refused at the limit. `cutsHistory`: old records go before their time. */
+  /**
+   * What happens at the limit. `refuses`: new work or records are refused. `cutsHistory`: old records are removed
+   * early.
+   */
   readonly effect: 'refuses' | 'cutsHistory';
   /** The ways to make room, the best one first. */
   readonly remedies: readonly [Remedy, ...Remedy[]];
 }
 
+/** One way to make room under a limit. */
 export interface Remedy {
   readonly how: string;
-  /** Words in capitals, and `…` for the other settings of a node, are left to the user. */
+  /** The command to run. The user fills in the words in capitals, and `…` for the other settings of a node. */
   readonly command: string;
 }
 
 const EXPIRE_IMAGES = { how: 'let unused images expire', command: 'quorate project set NAME --image-ttl DURATION' };
-/** A team can do this without an administrator. */
+/** A team can delete its images without an administrator. */
 const DELETE_IMAGES = { how: 'delete images', command: 'skopeo delete docker://HOST/IMAGE:TAG' };
 const CANCEL_JOBS = { how: 'cancel waiting jobs', command: 'quorate job cancel ID' };
 const DELETE_JOBS = { how: 'delete jobs that have ended', command: 'quorate job delete ID' };
@@ -149,16 +154,20 @@ const GUIDE = {
   recordedTestRuns: cuttingHistory('test runs', BACK_UP),
 } as const satisfies Readonly<Record<string, LimitGuide>>;
 
+/** The name of a limit that fills up as the cluster ages. */
 export type FillingLimit = keyof typeof GUIDE;
 
 export const LIMIT_GUIDE: Readonly<Record<FillingLimit, LimitGuide>> = GUIDE;
 
-/** A member of a later version may report another limit. */
+/** Returns whether this version knows the limit. A member of a later version may report others. */
 export function isFillingLimit(name: string): name is FillingLimit {
   return Object.hasOwn(GUIDE, name);
 }
 
-/** Refusals and warnings name their limit in parentheses, also those that have no field for it. */
+/**
+ * Returns the limit that a message names, or null. Refusals and warnings name their limit in parentheses, even those
+ * that have no field for it.
+ */
 export function limitNamedIn(text: string): FillingLimit | null {
   const names = Array.from(text.matchAll(/(?<=\()\w+(?=\))/g), ([name]) => name);
   return names.findLast(isFillingLimit) ?? null;

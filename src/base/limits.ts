@@ -34,17 +34,17 @@ export const LIMITS = {
   backupCheckBytes: 1024 * 1024 * 1024,
   /** A blob that nothing needs stays in the bucket this long after its last use, or after the end of its retention. */
   bucketIdleMs: 7 * 24 * 60 * 60 * 1000,
-  /** After that, or after it has given way, a blob can be read for this long, for example by a running backup. */
+  /** How long a blob stays readable after `bucketIdleMs` or after it has given way, as for a running backup. */
   bucketGraceMs: 24 * 60 * 60 * 1000,
   /** An upload to the bucket must end within this time, and no object is deleted before it is that old. */
   bucketUploadMs: 24 * 60 * 60 * 1000,
   /** A worker can use the signed address of a blob in the bucket for this long. */
   bucketAddressMs: 5 * 60 * 1000,
-  /** A worker avoids a bucket that has failed for this long, and asks this often whether the cluster has one. */
+  /** How long a worker avoids a bucket after a failure, and how often it asks whether the cluster has one. */
   bucketPauseMs: 5 * 60 * 1000,
   /** Segments in the journal of the bucket since its last checkpoint. Uploads wait while it is full. */
   bucketSegments: 65_536,
-  /** Objects in one checkpoint of that journal. Each lists about 50,000 blobs. */
+  /** Objects in one checkpoint of the bucket's journal. Each lists about 50,000 blobs. */
   bucketCheckpointParts: 4096,
   /** How long `quorate storage set` waits for the bucket. */
   bucketClaimMs: 20_000,
@@ -56,7 +56,7 @@ export const LIMITS = {
   batchedBlobBytes: 256 * 1024,
   /** Unfinished uploads of blobs on one node whose hash is not known yet. */
   blobUploads: 1000,
-  /** How long such an upload is kept without new data. */
+  /** How long an unfinished upload of a blob without a known hash is kept without new data. */
   blobUploadIdleMs: 60 * 60 * 1000,
   /** Unfinished uploads of blobs over gRPC on one node. */
   grpcUploads: 4096,
@@ -78,9 +78,9 @@ export const LIMITS = {
   treeTargetBytes: 4095,
   /** A tar archive that is uploaded as a tree, uncompressed. */
   archiveBytes: 16 * 1024 * 1024 * 1024,
-  /** One extended header in such an archive. */
+  /** One extended header in an uploaded tar archive. */
   archiveHeaderBytes: 1024 * 1024,
-  /** All headers of such an archive together, including the extended ones. */
+  /** All headers of an uploaded tar archive together, including the extended ones. */
   archiveHeadersTotalBytes: 1024 * 1024 * 1024,
   /** Entries of all archives that one node is receiving. An entry with a long path counts several times. */
   archiveEntries: 1_000_000,
@@ -92,7 +92,7 @@ export const LIMITS = {
   sandboxTmpBytes: 1024 * 1024 * 1024,
   /** Files, folders and links in `/etc` and similar folders that a node without root copies for its sandboxes. */
   sandboxSettingsEntries: 20_000,
-  /** One such file. Sandboxes do not see larger ones. */
+  /** One file that a node without root copies for its sandboxes. Sandboxes do not see larger ones. */
   sandboxSettingsFileBytes: 16 * 1024 * 1024,
   /** The path in `workdir`. */
   workdirBytes: 1024,
@@ -118,7 +118,7 @@ export const LIMITS = {
   deviceLength: 1024,
   /** The serial number of a device of `--adb-server`. */
   androidSerialLength: 64,
-  /** Each other label of such a device. A longer one is cut. */
+  /** Each label of a device of `--adb-server`, other than its serial number. A longer one is cut. */
   androidLabelLength: 28,
   /** Open connections of a job to adb, for each of its devices. */
   adbConnections: 64,
@@ -158,7 +158,7 @@ export const LIMITS = {
   retentionMs: 7 * 24 * 60 * 60 * 1000,
   /** The largest `retention`. */
   retentionMaxMs: 365 * 24 * 60 * 60 * 1000,
-  /** Final jobs that are kept, approximately. Above it, the projects with most lose those that expire first. */
+  /** Final jobs that are kept, approximately. Above it, the largest projects lose the jobs that expire first. */
   finalJobs: 5_000_000,
   /** The largest `maxRunning` of a group. */
   groupRunningMax: 1_000_000,
@@ -166,7 +166,7 @@ export const LIMITS = {
   groupLeaseMinMs: 5000,
   /** The longest `lease` of a group. */
   groupLeaseMaxMs: 24 * 60 * 60 * 1000,
-  /** What a new leader adds to the lease of each group, so that its owner can reconnect. */
+  /** The time that a new leader adds to the lease of each group, so that its owner can reconnect. */
   groupLeaseGraceMs: 15_000,
   /** Schedules of the cluster. */
   schedules: 10_000,
@@ -174,7 +174,7 @@ export const LIMITS = {
   cronLength: 256,
   /** The largest `catchUp` of a schedule. */
   catchUpMaxMs: 365 * 24 * 60 * 60 * 1000,
-  /** Builds that the cluster remembers. Above it, the project with most loses its least recently updated one. */
+  /** Builds that the cluster remembers. Above it, the project with the most loses its least recently updated one. */
   invocations: 100_000,
   /** How long a build is remembered. */
   invocationTtlMs: 7 * 24 * 60 * 60 * 1000,
@@ -220,7 +220,7 @@ export const LIMITS = {
   pipelineRecordBytes: 64 * 1024 * 1024,
   /** The heap and buffers of the thread in which a node evaluates all pipelines. */
   pipelineMemoryBytes: 1024 * 1024 * 1024,
-  /** How long one pipeline may keep that thread busy without a pause. */
+  /** How long one pipeline may keep the thread that evaluates pipelines busy without a pause. */
   pipelineStallMs: 30 * 1000,
   /** How long a command watches a pipeline that runs no job because its project is over a quota. */
   pipelineRoomWaitMs: 5 * 60 * 1000,
@@ -244,11 +244,11 @@ export const LIMITS = {
   pipelineProblemLength: 1000,
   /** Stored variables of the pipelines of one project. */
   pipelineVariables: 500,
-  /** Those of them that are private and apply to one environment. Each is one of the secrets of a job. */
+  /** Private stored variables that apply to one environment. Each is one of the secrets of a job. */
   pipelinePrivateVariables: 28,
   /** The pipeline settings of one project, without private values. */
   pipelineSettingsLength: 128 * 1024,
-  /** The same for all projects. */
+  /** The pipeline settings of all projects together, without private values. */
   allPipelineSettingsLength: 16 * 1024 * 1024,
   /** Tests of one run of `quorate test`. */
   tests: 500_000,
@@ -256,7 +256,7 @@ export const LIMITS = {
   testRuns: 10_000,
   /** Workers in one pool of a test run. */
   testWorkers: 256,
-  /** The starts of frameworks that are divided in one script of a test run. Further ones run whole. */
+  /** Starts of test frameworks whose tests are divided, in one script. Further starts run their tests undivided. */
   testStarts: 1000,
   /** The shortest time for which a test run starts batches on a device that others wait for. */
   testDeviceTurnMs: 30_000,
@@ -270,37 +270,37 @@ export const LIMITS = {
   testRemarksLength: 4 * 1024 * 1024,
   /** The files with the results and the coverage of one batch of tests. */
   testResultBytes: 2 * 1024 * 1024 * 1024,
-  /** The data that all batches of a test run leave for its final check, such as that of coverage. As much may be left for reports. */
+  /** The data, such as coverage, that a test run's batches leave for its final check, and separately for reports. */
   testFinalCheckBytes: 256 * 1024 * 1024,
   /** Attachments and updated files that one test run brings back from its workers. */
   testReturnedFiles: 10_000,
-  /** The size of these files together. */
+  /** The total size of the attachments and updated files that one test run brings back. */
   testReturnedBytes: 1024 * 1024 * 1024,
-  /** A text file among them in which secrets are masked. */
+  /** One text file that a test run brings back and in which secrets are masked. */
   testMaskedFileBytes: 64 * 1024 * 1024,
   /** The files that one test run pulls from Android devices. */
   testPulledFiles: 200_000,
-  /** The size of these files together. */
+  /** The total size of the files that one test run pulls from Android devices. */
   testPulledBytes: 8 * 1024 * 1024 * 1024,
-  /** One folder that is pulled after one batch, as an archive. */
+  /** One folder that is pulled from an Android device after one batch, as an archive. */
   testPulledFolderBytes: 512 * 1024 * 1024,
-  /** The path of a file in such a folder. */
+  /** The path of a file in a folder that is pulled from an Android device. */
   testPulledPathBytes: 1024,
   /** How long pulling all folders of one batch may take, and also pulling its video. */
   testPullMs: 5 * 60 * 1000,
   /** The video of one batch of Android tests. */
   testVideoBytes: 256 * 1024 * 1024,
-  /** The files of that video, each of which lasts at most three minutes. */
+  /** The files of the video of one batch, each of which lasts at most three minutes. */
   testVideoParts: 20,
   /** A file or folder that git ignores, and that test workers get without `--include`. */
   testIgnoredBytes: 128 * 1024 * 1024,
-  /** The entries of such a folder. */
+  /** The entries of a folder that git ignores, and that test workers get without `--include`. */
   testIgnoredFiles: 5000,
-  /** All such files and folders of a project together. */
+  /** All files and folders of a project that git ignores, and that test workers get without `--include`. */
   testAllIgnoredBytes: 512 * 1024 * 1024,
   /** A git repository whose history test workers on a cluster get without `--include`. */
   testGitBytes: 1024 * 1024 * 1024,
-  /** One whose history they get with the earlier contents of its files. */
+  /** A git repository whose history test workers get together with the earlier contents of its files. */
   testGitContentBytes: 32 * 1024 * 1024,
   /** How long the copy of a project's dependencies or git history for test workers is kept without a run. */
   testDependenciesTtlMs: 7 * 24 * 60 * 60 * 1000,
@@ -312,27 +312,27 @@ export const LIMITS = {
   testApkEntryBytes: 256 * 1024 * 1024,
   /** A test script that is read to find out whether it runs CTest. */
   testScannedBytes: 16 * 1024 * 1024,
-  /** Test runs that the cluster remembers. Above it, the project with most loses its oldest one. */
+  /** Test runs that the cluster remembers. Above it, the project with the most loses its oldest one. */
   recordedTestRuns: 400_000,
-  /** How long a test run is remembered, with its cases, reports and attachments. Those of a pipeline stay as long as it does. */
+  /** How long a test run is kept with its cases, reports and attachments. A pipeline's runs last as long as it. */
   testRunTtlMs: 7 * 24 * 60 * 60 * 1000,
   /** How long a test run may record nothing before it counts as lost. */
   testRunSilenceMs: 2 * 60 * 1000,
   /** The command or the problem in the record of a test run. */
   testRunTextLength: 1000,
-  /** The reports that this record names. */
+  /** The reports that the record of a test run names. */
   testRunReports: 16,
-  /** One file with recorded cases, and so one case with all its attempts. */
+  /** One file of recorded test cases. This also limits one case with all its attempts. */
   testRunChunkBytes: 256 * 1024,
   /** The JUnit reports of one job of a pipeline that are read for its test run. */
   testJunitBytes: 128 * 1024 * 1024,
-  /** The cases that are read from them. */
+  /** The test cases that are read from the JUnit reports of one job of a pipeline. */
   testJunitCases: 250_000,
   /** The attempts and attachments of one recorded case. */
   testRunCaseEntries: 1000,
   /** The history of the tests of one branch, compressed. The oldest results are removed first. */
   testHistoryBytes: 16 * 1024 * 1024,
-  /** Results of one test in that history. */
+  /** Results of one test in the history of a branch. */
   testHistorySamples: 50,
   /** Branches of one test suite that have a history. */
   testHistoryBranches: 100,
@@ -396,9 +396,9 @@ export const LIMITS = {
   projectLevels: 8,
   /** The largest `weight` of a project. */
   projectWeightMax: 1000,
-  /** Thousandths of a processor that a running job counts as in limits and shares, if it requests less. */
+  /** The minimum that a running job counts as in limits and shares, in thousandths of a processor. */
   countedCpuMilli: 100,
-  /** Memory that a running job counts as in limits, if it requests less. */
+  /** The minimum memory that a running job counts as in limits. */
   countedMemoryBytes: 64 * 1024 * 1024,
   /** The largest `priority`. */
   priorityMax: 100,
@@ -410,11 +410,11 @@ export const LIMITS = {
   runnersLost: 4,
   /** Started attempts of one job that planned ends stop. If the last was in a pool or at a deadline, the job is `lost`, unless `retry.lostMax` allows more. */
   plannedEnds: 4,
-  /** The same for attempts that had not started. */
+  /** Like `plannedEnds`, but for attempts that had not started yet. */
   plannedEndsUnstarted: 10,
   /** Attempts of one job that end with their machines, after which it runs apart from other projects in pools. */
   suspectAfter: 2,
-  /** How long such a job waits for a suitable machine, or one that outlasted its machine for a new one. */
+  /** How long a `suspectAfter` job waits for a suitable machine, or a job that outlasted its machine for a new one. */
   precautionMs: 60 * 60 * 1000,
   /** The approximate total backoff of one job after attempts that could not be started. Then it ends as `lost`. */
   startPausesMs: 60 * 60 * 1000,
@@ -430,11 +430,11 @@ export const LIMITS = {
   listMax: 1000,
   /** Records that one list request examines before it returns its results and a cursor. */
   listScanMax: 20_000,
-  /** Jobs on one page as JSON. The job that exceeds it is the last one on the page. */
+  /** The jobs on one page of a list, as JSON. The job that exceeds the limit is the last one on the page. */
   listCharacters: 4 * 1024 * 1024,
   /** API tokens of the cluster, and also its join tokens. */
   tokens: 10_000,
-  /** How often the token of an open request is checked again. The request ends within 15 s after its token. */
+  /** How often the token of an open request is checked again. The request ends within 15 s after its token does. */
   tokenCheckMs: 5000,
   /** How long a member serves clients without contact with a majority, or five election timeouts if that is longer. */
   quorumLossMs: 5000,
@@ -494,7 +494,7 @@ export const LIMITS = {
   keyRotationWaitMs: 30_000,
   /** Earlier cluster keys that are kept for the jobs and machines from before their rotation. The oldest is dropped. */
   retiredKeys: 16,
-  /** The least time for which an earlier cluster key is kept. */
+  /** The minimum time for which an earlier cluster key is kept. */
   retiredKeyKeptMs: 10 * 60 * 1000,
   /** Members of the cluster, and also its runners. */
   members: 1000,
@@ -512,7 +512,7 @@ export const LIMITS = {
   workerDiskBytes: 1024 ** 5,
   /** The memory that a worker keeps for itself, and to end a job before its container has none left. */
   workerReservedMemoryBytes: 384 * 1024 * 1024,
-  /** The same for disk space, without its cache. */
+  /** The disk space that a worker keeps for itself, not counting its cache. */
   workerReservedDiskBytes: 512 * 1024 * 1024,
   /** The amount of each custom resource that one worker offers. */
   workerCustomUnits: 1_000_000,
@@ -534,7 +534,7 @@ export const LIMITS = {
   engineMessageLength: 1000,
   /** Pairs of a pool and a project whose machine hours are counted. Further projects are counted together. */
   poolUseRecords: 10_000,
-  /** Hosted runners: those that are not members of the cluster. */
+  /** Hosted runners of the cluster, such as instances of gitlab-runner. */
   hostedRunners: 4000,
   /** Hosted runners that use one token. */
   tokenRunners: 1000,
@@ -576,23 +576,23 @@ export const LIMITS = {
   drainWaitMs: 60 * 60 * 1000,
   /** Commands, shells and connections to ports that clients have in the jobs of one machine at the same time. */
   execProcesses: 256,
-  /** How long the client of such a command may ignore pings, as while it is suspended. Then the command ends. */
+  /** How long the client of a command in a job may ignore pings, as when it is suspended. Then the command ends. */
   execSilentMs: 30 * 60 * 1000,
-  /** How long such a command waits for its client to resume it after a connection was lost. Then it ends. */
+  /** How long a command in a job waits for its client to resume a lost connection. Then the command ends. */
   execResumeMs: 90_000,
-  /** The unacknowledged output that a machine keeps for such a command, and likewise its input. */
+  /** The unacknowledged output that a machine keeps for a command in a job, and likewise its input. */
   execBufferBytes: 1024 * 1024,
   /** How long a port of a job may take to accept a client's connection. */
   portConnectMs: 10_000,
-  /** How long a client may take to read the rest of such a connection after the job has ended. Then it is reset. */
+  /** How long a client may still read a connection to a port after the job has ended. Then it is reset. */
   portDrainMs: 30_000,
-  /** Equal connections of one caller to a port share an entry of the audit log for this long. */
+  /** How long equal connections of one caller to a port share one entry of the audit log. */
   portAuditMs: 60_000,
   /** Ended attempts whose output one machine keeps; the oldest are removed first. */
   keptAttempts: 20_000,
-  /** How long one machine keeps the output of an ended attempt. A job's last one usually goes with the job. */
+  /** How long a machine keeps the output of an ended attempt. That of a last attempt usually goes with its job. */
   keptAttemptsMs: 7 * 24 * 60 * 60 * 1000,
-  /** How long it keeps that output even if the job's `retention` is shorter. */
+  /** How long a machine keeps the output of an ended attempt even if the job's `retention` is shorter. */
   keptAttemptsMinMs: 10 * 60 * 1000,
   /** Output of ended attempts that one machine keeps; the oldest is removed first. */
   keptLogBytes: 20 * 1024 * 1024 * 1024,

@@ -16,10 +16,11 @@ export interface LineOptions {
  */
 export class LineSplitter {
   readonly #options: LineOptions;
-  // Node's own removal of the mark also drops a U+FEFF that follows a first character that was cut.
+  // The decoder keeps the mark, because Node's own removal also drops a U+FEFF that follows a first character that was
+  // split between chunks.
   readonly #decoder = new TextDecoder('utf-8', { ignoreBOM: true });
   #unfinished = '';
-  /** Dropped if the next text begins with it: the byte-order mark, or the LF of a CRLF that was cut in two. */
+  /** The character to drop if the next text begins with it: the byte-order mark, or the LF of a CRLF that was split. */
   #skipped: '\uFEFF' | '\n' | null = '\uFEFF';
 
   constructor(options: LineOptions) {

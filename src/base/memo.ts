@@ -1,7 +1,4 @@
-/**
- * A cache of a pure function, used to share equal values. Its size is limited. It never changes a result, only how much
- * memory is used.
- */
+/** A bounded cache of a pure function, which lets equal values share their memory. It never changes a result. */
 export class Memo<Value> {
   readonly #max: number;
   #values = new Map<string, Value>();

@@ -1,44 +1,50 @@
-/** How objects are called in the console and in a terminal. `findObjects` accepts whatever is shown. */
+/**
+ * This file decides how objects are named in the console and in a terminal. `findObjects` accepts whatever is shown.
+ */
 
-/** The kinds that have ids. All others have only names. */
+/** The kinds of objects that have ids. All others have only names. */
 export const OBJECT_KINDS = ['job', 'group', 'pipeline', 'test run', 'build', 'runner', 'member', 'token'] as const;
 export type ObjectKind = (typeof OBJECT_KINDS)[number];
 
 export const SHORT_ID_LENGTH = 8;
-/** Shorter beginnings are too easily typed by mistake. */
+/** The shortest prefix that selects an id. A shorter one is too easily typed by mistake. */
 const PREFIX_MIN = 4;
 const GENERATED_IDS = /\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|12D3KooW\w{8,44}|w-[0-9a-f]{20})\b/g;
-/** The id of a hosted runner consists of those of its token, system and executor, and each may distinguish it. */
+/**
+ * Matches the part of a hosted runner's id that its short id omits. The rest names its token, system and executor, each
+ * of which may distinguish it.
+ */
 const HOSTED_BEGINNING = /^gitlab-[0-9a-f]{12}(?=[0-9a-f]{4}-)/;
 
-/** Whether the text is a UUID, or the id of a member or worker. */
+/** Returns whether the text is a UUID, or the id of a member or worker. */
 export function isGeneratedId(text: string): boolean {
   return text.match(GENERATED_IDS)?.[0] === text;
 }
 
 /**
- * The end of an id, because ids of the same time begin alike, as do those of all members. Ids of tokens, and those that
- * users or engines have chosen, stay whole.
+ * Returns the short form of an id. That is its end, because ids from the same time begin alike, as do those of all
+ * members. Ids of tokens, and ids that users or engines have chosen, stay whole.
  */
 export function shortId(id: string): string {
   return isGeneratedId(id) ? id.slice(-SHORT_ID_LENGTH) : id.replace(HOSTED_BEGINNING, '');
 }
 
-/** Shortens the ids in a message. Not for the text of users, or for URLs. */
+/** Shortens the ids in a message. Do not use it for text that users wrote, or for URLs. */
 export function shortenIds(text: string): string {
   return text.replaceAll(GENERATED_IDS, shortId);
 }
 
-/** Whether the text is the short id, or a longer end of the id. */
+/** Returns whether the text is the short id, or a longer suffix of the id. */
 export function endsId(id: string, text: string): boolean {
   return id.endsWith(text) && text.length >= shortId(id).length;
 }
 
+/** Returns whether the text is a prefix of the id that is long enough to select it. */
 export function beginsId(id: string, text: string): boolean {
   return text.length >= PREFIX_MIN && id.startsWith(text);
 }
 
-/** Whether `endsId` may hold for some UUID. */
+/** Returns whether `endsId` may hold for this text and some UUID. */
 export function isUuidEnd(text: string): boolean {
   return /^[0-9a-f-]{0,28}[0-9a-f]{8}$/.test(text);
 }
@@ -49,7 +55,7 @@ interface NamedRunner {
   readonly hosted?: { readonly name: string } | undefined;
 }
 
-/** A member has the name of its runner. Names need not be unique. */
+/** Returns the name of a runner, or null. A member has the name of its runner. Names need not be unique. */
 export function runnerName({ worker, hosted, labels }: NamedRunner): string | null {
   return worker?.name ?? hosted?.name ?? labels['host'] ?? null;
 }

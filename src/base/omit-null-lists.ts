@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { isObject } from './checks.ts';
 
-/** Whether a field of a request is a list that may be omitted, and for which null has no meaning of its own. */
+/** Returns whether a field of a request is an optional list for which null has no meaning of its own. */
 export function isOptionalList({ shape, def }: z.ZodObject, name: string): boolean {
   const field: unknown = Object.hasOwn(shape, name) ? shape[name] : undefined;
   return def.catchall instanceof z.ZodNever && isOptional(field) && field.unwrap() instanceof z.ZodArray;

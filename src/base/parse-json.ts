@@ -6,12 +6,16 @@ const OTHER_QUOTES = /[“”„‟«»‘’‚']/;
 const WORD_OR_NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y;
 
-interface End {
+/** The result of scanning one token: `at` is the position after it, or that of the error if `ok` is false. */
+interface ScanResult {
   readonly ok: boolean;
   readonly at: number;
 }
 
-/** @throws Rejection `invalidRequest` with the position where the text stops being JSON */
+/**
+ * Parses JSON from a user.
+ * @throws Rejection `invalidRequest` with the position at which the text stops being JSON
+ */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
@@ -27,11 +31,12 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** For text that may be damaged, where the caller checks the value anyway. Null if it is not JSON. */
+/** Parses text that may be damaged, for callers that check the value anyway. Returns null if it is not JSON. */
 export function parseJsonOrNull(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch {
+    // The caller treats damaged text like any other unexpected value.
     return null;
   }
 }
@@ -85,8 +90,8 @@ function skipSpace(text: string, from: number): number {
   return at;
 }
 
-/** The position after `"key" :` and the space that follows. */
-function keyEnd(text: string, from: number): End {
+/** Scans `"key" :` and the space that follows. */
+function keyEnd(text: string, from: number): ScanResult {
   if (text[from] !== '"') return { ok: false, at: from };
   const key = scalarEnd(text, from);
   if (!key.ok) return key;
@@ -95,14 +100,14 @@ function keyEnd(text: string, from: number): End {
   return { ok: true, at: skipSpace(text, colon + 1) };
 }
 
-function scalarEnd(text: string, from: number): End {
+function scalarEnd(text: string, from: number): ScanResult {
   if (text[from] === '"') return stringEnd(text, from);
   WORD_OR_NUMBER.lastIndex = from;
   if (WORD_OR_NUMBER.test(text)) return { ok: true, at: WORD_OR_NUMBER.lastIndex };
   return { ok: false, at: from };
 }
 
-function stringEnd(text: string, from: number): End {
+function stringEnd(text: string, from: number): ScanResult {
   let at = from + 1;
   while (at < text.length) {
     const character = text[at] ?? '';

@@ -21,6 +21,7 @@ export function refuse(code: RejectionCode, message: string, field?: string): Re
   return field === undefined ? { ok: false, code, message } : { ok: false, code, message, field };
 }
 
+/** Returns a refusal that names the limit that was exceeded. */
 export function refuseOver(code: RejectionCode, limit: NonNullable<Refusal['limit']>, message: string): Refusal {
   return { ok: false, code, message, limit };
 }
@@ -33,7 +34,10 @@ export function toRejection(refusal: Refusal): Rejection {
   });
 }
 
-/** The remedies are added here and not in `apply`, whose texts cannot change without a level of the cluster. */
+/**
+ * Returns the message with remedies, if it reports a full limit. They are added here and not in `apply`, whose texts
+ * cannot change without a new level of the cluster.
+ */
 function messageForCaller({ code, message, limit }: Refusal): string {
   if (code !== 'storageFull' && code !== 'queueFull' && code !== 'tooManyRequests') return message;
   const name = limit?.name ?? limitNamedIn(message);

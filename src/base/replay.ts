@@ -1,9 +1,9 @@
 /**
- * The two ends of a stream of bytes that outlives its connections. On each new connection, the sender repeats all that
- * is not acknowledged, and the receiver drops what it has already.
+ * The two ends of a stream of bytes that outlives its connections. On each new connection, the sender repeats
+ * everything that is not acknowledged, and the receiver drops what it already has.
  */
 
-/** A small piece needs much more memory than its bytes. */
+/** The limit on unacknowledged pieces, which is needed because a small piece takes much more memory than its bytes. */
 const PIECES_MAX = 1024;
 
 export class ReplaySender<Piece extends { readonly data: Uint8Array }> {
@@ -29,13 +29,13 @@ export class ReplaySender<Piece extends { readonly data: Uint8Array }> {
     return this.#sent - this.#acknowledged >= this.#windowBytes || this.#pieces.length >= PIECES_MAX;
   }
 
-  /** Keeps a copy, because the data may change or be part of a large buffer. */
+  /** Records a piece as sent. The data is copied, because it may change or be part of a large buffer. */
   add(piece: Piece): void {
     this.#pieces.push({ ...piece, data: new Uint8Array(piece.data) });
     this.#sent += piece.data.length;
   }
 
-  /** Ignores what exceeds the bytes that were sent. */
+  /** Drops this many bytes from the unacknowledged ones. Any excess over the bytes that were sent is ignored. */
   acknowledge(bytes: number): void {
     for (let left = bytes; left > 0;) {
       const piece = this.#pieces.shift();
@@ -51,12 +51,15 @@ export class ReplayReceiver {
   #received = 0;
   #position = 0;
 
-  /** @param position the number of bytes before those that arrive next */
+  /**
+   * Prepares for a new connection.
+   * @param position the offset in the stream of the bytes that arrive next
+   */
   rewind(position: number): void {
     this.#position = position;
   }
 
-  /** Returns the part that has not arrived before. */
+  /** Returns the part of the data that has not arrived before. */
   accept(data: Uint8Array): Uint8Array {
     const fresh = data.subarray(this.#received - this.#position);
     this.#position += data.length;

@@ -6,15 +6,15 @@ export type Holding = readonly [project: string, amount: number];
 /** The holder of what belongs to no project, such as the requests of administrators. No project has this name. */
 export const NO_PROJECT = '*';
 
-/** The reserve on top of a shared limit, as a part of it. */
+/** The reserve on top of a shared limit, as a fraction of the limit. */
 const RESERVE = 1 / 4;
 
 interface Account {
-  /** What the project itself holds. */
+  /** The amount that the project itself holds. */
   own: number;
-  /** The same with all projects below it. */
+  /** The amount that the project and all projects below it hold. */
   total: number;
-  /** Key: the next level of the name. */
+  /** The accounts of the projects directly below, by the next level of their names. */
   readonly below: Map<string, Account>;
 }
 
@@ -32,19 +32,22 @@ export class Shares {
     return this.#all.total;
   }
 
-  /** What the project itself holds. */
+  /** Returns the amount that the project itself holds, without the projects below it. */
   of(project: string): number {
     let account: Account | undefined = this.#all;
     for (const level of levelsOf(project)) account = account?.below.get(level);
     return account?.own ?? 0;
   }
 
-  /** @param amount negative for what the project no longer holds */
+  /**
+   * Adds to what a project holds.
+   * @param amount negative for what the project no longer holds
+   */
   add(project: string, amount: number): void {
     addBelow(this.#all, levelsOf(project), 0, amount);
   }
 
-  /** Whether the projects may get all of these amounts at once. Negative ones are given back. */
+  /** Returns whether the projects may get all of these amounts at once. Negative amounts are released. */
   hasRoom(limit: number, wanted: readonly Holding[]): boolean {
     if (wanted.reduce((sum, [, amount]) => sum + amount, this.total) <= limit) return true;
     const growth = new Map<string, number>();
@@ -56,8 +59,9 @@ export class Shares {
   }
 
   /**
-   * For limits that remove instead of refusing: what the projects must lose so that the limit is kept. Those that hold
-   * most lose first, at each level of names. It takes time in proportion to the number of projects.
+   * Returns how much each project must lose to get within a limit that removes records instead of refusing them. At
+   * each level of names, the projects that hold the most lose first. The time is proportional to the number of
+   * projects.
    */
   surplus(limit: number): Surplus {
     const losses = new Map<string, number>();
@@ -81,12 +85,12 @@ export class Shares {
   }
 }
 
-/** The name under which a project is counted. Projects that are nested too deeply count as the one above them. */
+/** Returns the name under which a project is counted. A project that is nested too deeply counts as its ancestor. */
 export function holderOf(project: string): string {
   return levelsOf(project).join('/');
 }
 
-/** How many records each project must still lose. The caller offers them oldest first. */
+/** The number of records that each project must still lose. The caller offers the records to `take`, oldest first. */
 export class Surplus {
   readonly #losses: Map<string, number>;
 
@@ -98,7 +102,7 @@ export class Surplus {
     return this.#losses.size === 0;
   }
 
-  /** The projects that must still lose records, as `holderOf` names them. */
+  /** Returns the projects that must still lose records, as `holderOf` names them. */
   holders(): readonly string[] {
     return [...this.#losses.keys()];
   }
@@ -111,7 +115,7 @@ export class Surplus {
     return this.#losses.get(holderOf(project)) ?? 0;
   }
 
-  /** Whether a record of the project must be removed. If so, it counts as removed, with this amount. */
+  /** Returns whether a record of the project must be removed. If so, its amount is counted as removed. */
   take(project: string, amount = 1): boolean {
     const name = holderOf(project);
     const loss = this.#losses.get(name);
@@ -122,12 +126,15 @@ export class Surplus {
   }
 }
 
-/** The most that all projects hold together, or all within one name of `depth` levels. */
+/** Returns the most that all projects may hold together, or all projects within one name of `depth` levels. */
 export function withReserve(limit: number, depth = 0): number {
   return limit + Math.ceil((limit * RESERVE) / (depth + 1));
 }
 
-/** Rounds down, so that something is left, except for the last one. */
+/**
+ * Returns the fraction `part / whole` of what is left. It rounds down so that something remains for others, but grants
+ * the last unit.
+ */
 function partOf(left: number, part: number, whole: number): number {
   return Math.max(Math.floor((left * part) / whole), Math.min(left, 1));
 }
@@ -137,7 +144,7 @@ function newAccount(): Account {
 }
 
 function levelsOf(project: string): readonly string[] {
-  // Malformed commands in the log may have anything in its place.
+  // A malformed command in the log may have a value of any type in place of the project.
   if (typeof project !== 'string') return [];
   return project.includes('/') ? project.split('/', LIMITS.projectLevels) : [project];
 }
@@ -155,7 +162,10 @@ function addBelow(account: Account, levels: readonly string[], depth: number, am
   else account.below.set(level, next);
 }
 
-/** Lowers the largest parts of an account to the same height. Names decide ties, so that all replicas agree. */
+/**
+ * Divides a loss by lowering the largest parts of an account to the same amount. Names decide ties, so that all
+ * replicas agree.
+ */
 function divideLoss(account: Account, path: readonly string[], loss: number, losses: Map<string, number>): void {
   if (loss <= 0) return;
   const parts = [
@@ -163,8 +173,8 @@ function divideLoss(account: Account, path: readonly string[], loss: number, los
     ...Array.from(account.below, ([level, next]) => ({ level, held: next.total, next })),
   ].toSorted((a, b) => a.held - b.held || Number(a.level > b.level) - Number(a.level < b.level));
   let kept = account.total - loss;
-  for (const [at, { level, held, next }] of parts.entries()) {
-    const keeps = Math.min(held, Math.ceil(kept / (parts.length - at)));
+  for (const [index, { level, held, next }] of parts.entries()) {
+    const keeps = Math.min(held, Math.ceil(kept / (parts.length - index)));
     kept -= keeps;
     if (next !== null) divideLoss(next, [...path, level], held - keeps, losses);
     else if (held > keeps) losses.set(path.join('/'), held - keeps);

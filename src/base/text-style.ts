@@ -38,7 +38,7 @@ export function applyStyleCode(style: TextStyle, parameters: string): void {
   }
 }
 
-/** The style at the end of a text. Both styles are the parameters of one code, and empty for plain text. */
+/** Returns the style at the end of a text. Both styles are the parameters of one code, and empty for plain text. */
 export function styleAfter(before: string, text: string): string {
   if (!text.includes('\x1b')) return before;
   const style: TextStyle = new Map();
@@ -49,12 +49,15 @@ export function styleAfter(before: string, text: string): string {
   return [...style.values()].join(';');
 }
 
-/** `4:N` selects a kind of underline, and `4:0` none. */
+/** Rewrites parameters with colons to the form with semicolons. `4:N` selects a kind of underline, and `4:0` none. */
 function withoutColons(parameters: string): string {
   return parameters.replaceAll(/(?<![\d:])4:\d/g, (code) => (code === '4:0' ? '24' : '4')).replaceAll(/::?/g, ';');
 }
 
-/** Removes a colour from the codes. It is completed, so that it cannot absorb the parameters that are put after it. */
+/**
+ * Removes an extended colour from the front of the codes, and returns it. Missing values are filled in, so that the
+ * colour cannot absorb parameters that are later put after it.
+ */
 function extendedColour(codes: number[]): number[] {
   const byte = (): number => Math.min(255, codes.shift() ?? 0);
   return codes.shift() === 2 ? [2, byte(), byte(), byte()] : [5, byte()];

@@ -6,8 +6,8 @@ export function quote(text: string): string {
 }
 
 /**
- * Makes a valid name or label from text that only describes something, such as the target of a build. What identifies
- * something, or is passed on to a job, is never shortened: it is refused.
+ * Makes a valid name or label from text that only describes something, such as the target of a build. Text that
+ * identifies something, or is passed on to a job, must be refused instead of shortened.
  */
 export function shorten(text: string): string {
   return text.slice(0, LIMITS.nameLength).replaceAll('\0', '\uFFFD').toWellFormed();

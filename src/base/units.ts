@@ -28,10 +28,11 @@ const SIZE = /^(\d+(?:\.\d+)?) ?([KMGT]i?B|B)?$/;
 /** Units as Kubernetes writes them: `M` is 10^6 and `Mi` 2^20. */
 const SHORT_SIZE = /^(\d+(?:\.\d+)?) ?(k|[KMGT]i?)$/;
 
-/** Longer than any valid text. Longer input is refused without being scanned. */
+/** A length above that of any valid duration or size. Longer input is refused without being scanned. */
 const MAX_TEXT_LENGTH = 64;
 
 /**
+ * Parses a duration such as `1h30m`.
  * @returns milliseconds, rounded
  * @throws Rejection `invalidRequest`
  */
@@ -46,7 +47,7 @@ export function parseDuration(text: string): number {
   return withinSafeRange(Math.round(ms), text);
 }
 
-/** The shortest text that `parseDuration` reads as the same number. */
+/** Returns the shortest text that `parseDuration` reads as the same number. */
 export function formatDuration(ms: number): string {
   let rest = Math.round(ms);
   let text = '';
@@ -59,17 +60,20 @@ export function formatDuration(ms: number): string {
   return text === '' ? '0s' : text;
 }
 
-/** In the largest binary unit that needs no fraction, so that an edit loses nothing. Null stays null. */
+/**
+ * Formats a size in the largest binary unit that needs no fraction, so that editing it loses nothing. Null stays null.
+ */
 export function exactSize(bytes: number | null): string | null {
   if (bytes === null) return null;
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-  const power = bytes === 0 ? 0 : units.findLastIndex((_, at) => bytes % 1024 ** at === 0);
+  const power = bytes === 0 ? 0 : units.findLastIndex((_, exponent) => bytes % 1024 ** exponent === 0);
   return `${bytes / 1024 ** power}${units[power] ?? ''}`;
 }
 
 /**
+ * Parses a size, and returns it in bytes.
  * @param size bytes as a number, or text such as `512MiB`, `2GB` or `1024`
- * @returns bytes. @throws Rejection `invalidRequest`
+ * @throws Rejection `invalidRequest`
  */
 export function parseSize(size: string | number): number {
   if (typeof size === 'number') return withinSafeRange(size, String(size));
@@ -99,7 +103,7 @@ function withinSafeRange(value: number, text: string): number {
   return value;
 }
 
-/** User text for a message. */
+/** Quotes a user's text for a message, and shortens it if it is long. */
 export function quoted(text: string): string {
   return JSON.stringify(text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text);
 }
