@@ -17,32 +17,36 @@ import { StorageClient } from './resources/storage-client.ts';
 
 export interface ClientOptions extends Omit<TransportOptions, 'urls'> {
   /**
-   * `https://HOST:PORT` or `http://HOST:PORT` of one or more nodes, tried in turn. When left out, the client uses
-   * QUORATE_URL and QUORATE_TOKEN; without them, a web page uses its own origin, and a program this machine.
+   * The addresses of one or more nodes, as `https://HOST:PORT` or `http://HOST:PORT`, which are tried in turn. By
+   * default the client uses QUORATE_URL and QUORATE_TOKEN. Without them, a web page uses its own origin, and a program
+   * uses this machine.
    */
   readonly urls?: readonly string[];
   /** How long a wait or a followed log keeps retrying while no node is reachable. */
   readonly reconnectMs?: number;
-  /** A connection that follows a log or events is replaced when nothing arrived for this long. */
+  /** A connection that follows a log or events is replaced when nothing has arrived for this long. */
   readonly silentMs?: number;
   /**
-   * Called when the token would cross a network unencrypted, and when work fails whose results nothing reads. When left
-   * out, warnings are printed.
+   * Called when the token would cross a network unencrypted, and when background work fails while nothing reads its
+   * results. By default, warnings are printed.
    */
   readonly onWarning?: (message: string) => void;
 }
 
 const DEFAULT_RECONNECT_MS = 60_000;
-/** Three times the interval at which a node sends something to keep such a connection alive. */
+/** Three times the interval at which a node sends something to keep a followed stream alive. */
 const DEFAULT_SILENT_MS = 45_000;
 
 /**
  * A client of the HTTP API for Node and browsers. Any node answers for the whole cluster. When one is unreachable,
- * calls that may be repeated are sent to the next address.
+ * calls that are safe to repeat are sent to the next address.
  *
- * All methods reject with an ApiError when a node refuses, an UnreachableError when none answers, an
- * OutcomeUnknownError when the connection was lost after a request that must not be sent twice, a ProtocolError when
- * the response is not from a node, and with the reason of the given signal when that aborts.
+ * Every method can reject with:
+ * - `ApiError`, if a node refuses the request;
+ * - `UnreachableError`, if no node answers;
+ * - `OutcomeUnknownError`, if the connection was lost after a request that must not be sent twice;
+ * - `ProtocolError`, if the response does not come from a node;
+ * - the reason of the given signal, if that aborts.
  */
 export class QuorateClient {
   readonly jobs: JobsClient;
@@ -108,8 +112,8 @@ export class QuorateClient {
   }
 
   /**
-   * Calls any endpoint that answers with JSON or with nothing, also one without a method here.
-   * @param name its method and path, as `POST /v1/groups/:id/close`
+   * Calls any endpoint that answers with JSON or with nothing, including those that have no method in this client.
+   * @param name the method and path of the endpoint, such as `POST /v1/groups/:id/close`
    */
   call<Name extends JsonEndpoint>(name: Name, ...request: RequestOf<Name>): Promise<AnswerOf<Name>> {
     return this.#calls.call(name, ...request);

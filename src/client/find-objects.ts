@@ -9,12 +9,12 @@ import type { CallOptions } from './http/calls.ts';
 import { ApiError } from './http/client-error.ts';
 import type { JobQuery } from './resources/jobs-client.ts';
 
-/** What a name or a part of an id may stand for. */
+/** An object that a name or a part of an id may stand for. */
 export interface Candidate {
   readonly id: string;
   readonly state: string;
   readonly name: string | null;
-  /** The id of a build is unique only in its project. */
+  /** The project of a build, whose id is unique only in that project. */
   readonly project?: string;
   /** A pool's name for the machine of a worker, or the name of a pipeline's group. */
   readonly alias?: string | null | undefined;
@@ -26,13 +26,19 @@ interface ListQuery {
   readonly cursor?: string;
 }
 
-/** A search for jobs ends when it has found more. */
+/** The number of matches that are shown to the user. A search for jobs ends as soon as it has found more. */
 export const CANDIDATES_SHOWN = 5;
 const HIGHEST_ID = 'ffffffff-ffff-ffff-ffff-ffffffffffff';
-/** Not machines or tokens: `w-12` may be the name of a worker that has left, and begin the id of another. */
+/**
+ * The kinds that a prefix of an id can select. Machines and tokens are excluded: `w-12` may be the name of a worker
+ * that has left, and also begin the id of another.
+ */
 const FOUND_BY_PREFIX: ReadonlySet<ObjectKind> = new Set(['job', 'group', 'pipeline', 'test run', 'build']);
 
-/** The objects that the caller may see and that have this name, short id or id. A whole id excludes other matches. */
+/**
+ * Returns the objects that have this name, short id or id, and that the caller may see. A match of the whole id
+ * excludes all other matches.
+ */
 export async function findObjects(
   client: QuorateClient,
   kind: ObjectKind,
@@ -44,9 +50,10 @@ export async function findObjects(
     name === text || alias === text || endsId(id, text) || (FOUND_BY_PREFIX.has(kind) && beginsId(id, text));
   const found = new Map<string, Candidate>();
   const nameless: Candidate[] = [];
-  for await (const one of kind === 'job' ? likelyJobs(client, text, call) : likelyObjects(client, kind, text, call)) {
-    if (matches(one)) found.set(`${one.id} ${one.project}`, one);
-    else if (kind === 'member' && one.name === null && one.state !== 'alive') nameless.push(one);
+  const likely = kind === 'job' ? likelyJobs(client, text, call) : likelyObjects(client, kind, text, call);
+  for await (const candidate of likely) {
+    if (matches(candidate)) found.set(`${candidate.id} ${candidate.project}`, candidate);
+    else if (kind === 'member' && candidate.name === null && candidate.state !== 'alive') nameless.push(candidate);
     if (kind === 'job' && found.size > CANDIDATES_SHOWN) break;
   }
   const all = [...found.values()];
@@ -55,7 +62,7 @@ export async function findObjects(
   return all.some(({ name }) => name === text) ? [...all, ...nameless] : all;
 }
 
-/** The pipelines with a number such as `12` or `shop#12` that the caller may see. */
+/** Returns the pipelines that have a number such as `12` or `shop#12`, and that the caller may see. */
 export async function findNumbered(
   { pipelines }: QuorateClient,
   text: string,
@@ -72,7 +79,7 @@ export async function findNumbered(
 }
 
 /**
- * All objects of a kind; newest first, except machines and tokens.
+ * Yields all objects of a kind. Except for machines and tokens, the newest come first.
  * @param limit the size of a page
  * @param search narrows the lists of groups, pipelines, test runs and builds
  */
@@ -97,8 +104,13 @@ export async function* listObjects(
         yield { id, state, name };
       return;
     case 'pipeline':
-      for await (const one of all((query) => client.pipelines.list(query, call)))
-        yield { id: one.id, state: one.status, name: pipelineName(one) ?? one.name, alias: one.name };
+      for await (const pipeline of all((query) => client.pipelines.list(query, call)))
+        yield {
+          id: pipeline.id,
+          state: pipeline.status,
+          name: pipelineName(pipeline) ?? pipeline.name,
+          alias: pipeline.name,
+        };
       return;
     case 'test run':
       for await (const { id, state } of all((query) => client.testRuns.list(query, call)))
@@ -109,8 +121,8 @@ export async function* listObjects(
         yield { id, state, project, name: null };
       return;
     case 'runner':
-      for (const one of await client.runners.list(call))
-        yield { id: one.id, state: one.state, name: runnerName(one), alias: one.worker?.machine };
+      for (const runner of await client.runners.list(call))
+        yield { id: runner.id, state: runner.state, name: runnerName(runner), alias: runner.worker?.machine };
       return;
     case 'member': {
       const [{ members }, names] = await Promise.all([client.cluster.get(call), readMachineNames(client, call)]);
@@ -122,21 +134,28 @@ export async function* listObjects(
   }
 }
 
-/** The names of runners and members by their ids; none if the caller may not list runners. */
+/** Returns the names of runners and members by their ids. The map is empty if the caller may not list runners. */
 export async function readMachineNames(
   { runners }: QuorateClient,
   read: Parameters<QuorateClient['runners']['list']>[0],
 ): Promise<ReadonlyMap<string, string | null>> {
-  return new Map((await runners.list(read).catch(noneIfUnlisted)).map((one) => [one.id, runnerName(one)]));
+  const listed = await runners.list(read).catch(noneIfUnlisted);
+  return new Map(listed.map((runner) => [runner.id, runnerName(runner)]));
 }
 
-/** A token may lack the scope for a list, and nodes of version 0.2 lack some lists. */
+/**
+ * Turns the error of an unavailable list into an empty list, and rethrows any other. A token may lack the scope for a
+ * list, and nodes of version 0.2 lack some lists.
+ */
 export function noneIfUnlisted(error: unknown): readonly never[] {
   if (error instanceof ApiError && [403, 404].includes(error.problem.status)) return [];
   throw error;
 }
 
-/** A month of history has hundreds of pages, so the node selects the matches if it can. */
+/**
+ * Yields a superset of the matching objects. The node selects them if it can, because a month of history has hundreds
+ * of pages.
+ */
 async function* likelyObjects(
   client: QuorateClient,
   kind: ObjectKind,
@@ -152,7 +171,7 @@ async function* likelyObjects(
   yield* listObjects(client, kind, call);
 }
 
-/** There are too many jobs to list, so the node selects a superset of the matches. */
+/** Yields a superset of the matching jobs. The node selects them, because there are too many jobs to list. */
 async function* likelyJobs(client: QuorateClient, text: string, call: CallOptions): AsyncGenerator<Candidate, void> {
   const cursor = text + HIGHEST_ID.slice(text.length);
   if (isJobId(cursor) && beginsId(cursor, text)) {
@@ -169,7 +188,7 @@ async function* likelyJobs(client: QuorateClient, text: string, call: CallOption
   yield* listJobs(client, { name: text, limit }, call);
 }
 
-/** Returns false if the node does not know a filter. */
+/** Yields the jobs that match a query, and returns false if the node does not know one of its filters. */
 async function* listIfKnown(
   client: QuorateClient,
   query: JobQuery,

@@ -2,7 +2,10 @@ import type { ScheduleView } from '../api/views/schedule-view.ts';
 import type { QuorateClient } from './client.ts';
 import { isClientError } from './http/client-error.ts';
 
-/** A warning if the cluster lacks the root of a schedule's inputs. Null also if the caller cannot find out. */
+/**
+ * Returns a warning if the cluster lacks the root of a schedule's inputs. Returns null if it has the root, or if the
+ * caller cannot find out.
+ */
 export async function missingInputsWarning({ blobs }: QuorateClient, { spec }: ScheduleView): Promise<string | null> {
   const root = spec.inputs?.rootDigest;
   if (root === undefined) return null;

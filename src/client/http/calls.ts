@@ -7,27 +7,29 @@ import type { ApiRequest, Transport } from './transport.ts';
 import { refuseUnknownOptions } from './unknown-options.ts';
 
 export interface CallOptions {
+  /** Aborts the call, which then rejects with the reason of the signal. */
   readonly signal?: AbortSignal;
 }
 
 export interface DownloadOptions extends CallOptions {
-  /** The number of bytes to leave out. A node cannot verify the rest, so check the hash of the whole. */
+  /** The number of bytes to skip. A node cannot verify a partial download, so check the hash of the whole content. */
   readonly offset?: number;
 }
 
 export interface ReadOptions extends CallOptions {
-  /** `stale` answers at once from the node's own replica, which may be behind. */
+  /** With `stale`, the node answers at once from its own replica, which may be out of date. */
   readonly consistency?: 'linearizable' | 'stale';
 }
 
 export interface WaitOptions extends CallOptions {
-  /** When it has passed, the answer is the current state. Without it the call waits indefinitely. */
+  /** How long to wait. After this time the call returns the current state. By default it waits indefinitely. */
   readonly timeoutMs?: number;
 }
 
 export interface PageQuery {
+  /** The maximum number of items on the page. */
   readonly limit?: number;
-  /** `nextCursor` of the previous page. */
+  /** The `nextCursor` of the previous page. */
   readonly cursor?: string;
 }
 
@@ -52,11 +54,13 @@ export type QueryOf<Name extends keyof Endpoints> = Endpoints[Name] extends { re
   : never;
 
 export interface RequestOptions {
-  /** Requests with the same key take effect once. For endpoints that read the header `Idempotency-Key`. */
+  /**
+   * Requests with the same key take effect only once. This applies to endpoints that read the header `Idempotency-Key`.
+   */
   readonly idempotencyKey?: string | undefined;
   /**
-   * `always`: the request is safe to repeat. `unsent`: the request is sent again only when it is certain that no node has
-   * received it. When left out, POST and DELETE without an idempotency key are `unsent`.
+   * When the request may be sent again. `always`: it is safe to repeat. `unsent`: only if it is certain that no node
+   * has received it. By default, POST and DELETE without an idempotency key are `unsent`.
    */
   readonly repeat?: ApiRequest['repeat'];
   /** How long the node may take to respond, in addition to the usual timeout. */
@@ -66,19 +70,22 @@ export interface RequestOptions {
 
 type PartsOf<Name extends keyof Endpoints> = Omit<Endpoints[Name], 'answer'>;
 
-/** The request may be left out where the endpoint needs no parameter and no body. */
+/** The arguments of a call. The request is optional if the endpoint needs no parameter and no body. */
 export type RequestOf<Name extends keyof Endpoints> =
   Record<never, never> extends PartsOf<Name>
     ? [request?: PartsOf<Name> & RequestOptions]
     : [request: PartsOf<Name> & RequestOptions];
 
-/** Any of these, as they are sent. */
+/** A request to any endpoint, without the types of its parts. */
 interface AnyRequest extends RequestOptions {
   readonly params?: Readonly<Record<string, string>>;
   readonly query?: Query;
   readonly body?: unknown;
 }
-/** Null is left out like undefined: programs in JavaScript may pass the `nextCursor` of a last page. */
+/**
+ * The fields of a query. Null is omitted like undefined, because programs in JavaScript may pass the `nextCursor` of a
+ * last page.
+ */
 type Query = Readonly<Record<string, string | number | readonly string[] | null | undefined>>;
 
 export interface CallsOptions {
@@ -89,12 +96,15 @@ export interface CallsOptions {
 
 /** The length of one long poll. Some proxies end requests that are silent for a minute. */
 const POLL_MS = 30_000;
-/** After a failure. Otherwise no poll would be answered behind a proxy that cuts connections sooner. */
+/**
+ * The length of a poll that repeats a failed one. It is short, because a proxy that cuts connections early would
+ * otherwise let no poll be answered.
+ */
 const REPEATED_POLL_MS = 500;
 /** How long the error of a broken download may be delayed to find its cause. */
 const TOKEN_CHECK_MS = 2_000;
 
-/** Calls endpoints by their `METHOD PATH`. Everything throws the errors of client-error.ts. */
+/** Calls endpoints by their `METHOD PATH`. All methods throw the errors of client-error.ts. */
 export class Calls {
   readonly transport: Transport;
   readonly reconnectMs: number;
@@ -146,9 +156,11 @@ export class Calls {
       }
     } catch (error) {
       if (!isQuorumLoss(error)) throw error;
-      // The time is over. A stale state can report that, but not a result: the job may have been retried since.
+      // The timeout has passed without a quorum. A stale read may report that the wait is not over, but must not report
+      // a result, because the job may have been retried since.
       const read = name === 'GET /v1/jobs/:id/wait' ? 'GET /v1/jobs/:id' : 'GET /v1/groups/:id';
       const stale = toRequest(read, { params: { id }, query: { consistency: 'stale' }, signal });
+      // If the stale read fails too, the original error is thrown below.
       const value = await this.transport.send(stale, readJson<AnswerOf<Name>>).catch(() => null);
       signal?.throwIfAborted();
       if (value === null || isOver(value)) throw error;
@@ -156,15 +168,15 @@ export class Calls {
     }
   }
 
-  /** The bytes as they arrive. UnreachableError when the connection breaks. */
+  /** Returns the bytes of a response as they arrive. Reading them throws UnreachableError if the connection breaks. */
   bytes<Name extends BytesEndpoint>(name: Name, ...request: RequestOf<Name>): Promise<Bytes> {
     return this.bytesFrom(0, name, ...request);
   }
 
-  /** Like `bytes`, without those before the offset. */
+  /** Works like `bytes`, but skips the bytes before the offset. */
   async bytesFrom<Name extends BytesEndpoint>(offset: number, name: Name, ...request: RequestOf<Name>): Promise<Bytes> {
     const sent = toRequest(name, ...request);
-    // The range begins a byte earlier, because an empty one is refused. A proxy may ignore it.
+    // The range begins one byte earlier, because an empty range is refused. A proxy may ignore the range.
     const range = offset > 0 && { range: `bytes=${offset - 1}-` };
     const headers = { ...sent.headers, accept: 'application/octet-stream', ...range };
     const response = await this.transport.send({ ...sent, headers }, (answer) => answer);
@@ -186,18 +198,26 @@ export class Calls {
     }
   }
 
-  /** A node cuts a download whose token has ended, because bytes have no place for an error. @throws ApiError */
+  /**
+   * Finds out whether a download broke because of its token. A node cuts a download whose token has ended, because a
+   * stream of bytes has no place for an error.
+   * @throws ApiError if the token is no longer valid
+   */
   async #expectValidToken(signal: AbortSignal | undefined): Promise<void> {
     if (this.transport.address.token === null) return;
     const soon = AbortSignal.any([AbortSignal.timeout(TOKEN_CHECK_MS), ...(signal === undefined ? [] : [signal])]);
     const request = toRequest('GET /v1/tokens/can-i', { query: { scope: 'blobs:read' }, signal: soon });
     await this.transport.send({ ...request, unreachableMs: 0 }, readNothing).catch((error: unknown) => {
+      // Any other error says nothing about the token, and the caller reports the broken download instead.
       if (error instanceof ApiError && error.status === 401) throw error;
     });
   }
 }
 
-/** @param name `METHOD PATH` */
+/**
+ * Builds the HTTP request for an endpoint.
+ * @param name the endpoint, as `METHOD PATH`
+ */
 export function toRequest<Name extends keyof Endpoints>(name: Name, ...[request]: RequestOf<Name>): ApiRequest {
   const { params, query, body, idempotencyKey, waitsMs, repeat, signal, ...others } = (request ?? {}) as AnyRequest;
   refuseUnknownOptions(others, query ?? {});
@@ -206,7 +226,7 @@ export function toRequest<Name extends keyof Endpoints>(name: Name, ...[request]
   const text = body === undefined ? undefined : JSON.stringify(body);
   return {
     method,
-    path: fillPath(path, params) + queryOf(query),
+    path: fillPath(path, params) + formatQuery(query),
     headers: {
       ...(text === undefined ? {} : { 'content-type': 'application/json' }),
       ...(idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey }),
@@ -220,42 +240,47 @@ export function toRequest<Name extends keyof Endpoints>(name: Name, ...[request]
 
 function fillPath(path: string, params: AnyRequest['params'] = {}): string {
   return path.replaceAll(/:(\w+)|\*/g, (part, name?: string) => {
-    // An undefined id must not leave the path of the whole list.
-    if (name !== undefined) return encodeURIComponent(exactly(name, String(params[name])));
+    // An undefined id becomes the text "undefined", because an empty one would address the whole list.
+    if (name !== undefined) return encodeURIComponent(checkedForUrl(name, String(params[name])));
     // The rest of the path keeps its slashes.
-    return exactly('path', params[part] ?? '')
+    return checkedForUrl('path', params[part] ?? '')
       .split('/')
       .map(encodeURIComponent)
       .join('/');
   });
 }
 
-/** The query with its `?`, or an empty string when no field is given. */
-function queryOf(fields: Query = {}): string {
+/** Returns the query string with its `?`, or an empty string if no field is given. */
+function formatQuery(fields: Query = {}): string {
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(fields)) {
     if (value === undefined || value === null) continue;
-    for (const one of typeof value === 'object' ? value : [value]) query.append(name, exactly(name, String(one)));
+    const items = typeof value === 'object' ? value : [value];
+    for (const item of items) query.append(name, checkedForUrl(name, String(item)));
   }
   const text = query.toString();
   return text === '' ? '' : `?${text}`;
 }
 
-/** In a URL, an unpaired surrogate would become another character before the node could refuse it. */
-function exactly(name: string, value: string): string {
+/**
+ * Returns the value unless it has an unpaired surrogate, which a URL would turn into another character before the node
+ * could refuse it.
+ */
+function checkedForUrl(name: string, value: string): string {
   if (/\p{Cs}/u.test(value)) throw new TypeError(`${name} must not contain an unpaired surrogate`);
   return value;
 }
 
 /** The two ways to filter by labels. All that are given must match. */
 export interface LabelFilter {
+  /** The required labels, by name. */
   readonly labels?: Readonly<Record<string, string>>;
-  /** As in the HTTP API: `NAME=VALUE`. */
+  /** The required labels as in the HTTP API: `NAME=VALUE`. */
   readonly label?: string | readonly string[] | undefined;
 }
 
 /**
- * The values of the parameter `label`.
+ * Returns the values of the query parameter `label`.
  * @throws TypeError for a `Map`, which would look like no filter at all
  */
 export function labelsIn(labels: LabelFilter['labels'] = {}, label: LabelFilter['label'] = []): readonly string[] {
@@ -270,6 +295,8 @@ async function readAnswer<Value>(response: FetchedResponse): Promise<Value> {
 }
 
 export interface InProject {
-  /** Filters a list. For a single object it is needed only if several of the caller's projects use the name. */
+  /**
+   * Filters a list. For a single object, the project is needed only if several of the caller's projects use the name.
+   */
   readonly project?: string | undefined;
 }

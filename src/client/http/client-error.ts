@@ -1,7 +1,7 @@
 import type { Problem } from '../../api/views/views.ts';
 import type { FaultCode, RejectionCode } from '../../base/errors.ts';
 
-/** The codes of a node, and others that its HTTP server or a proxy may answer with. */
+/** The error codes of a node, and others that its HTTP server or a proxy may answer with. */
 export type ApiCode = RejectionCode | FaultCode | (string & {});
 
 /** A node refused the request. */
@@ -10,7 +10,7 @@ export class ApiError extends Error {
   readonly code: ApiCode;
   readonly status: number;
   readonly problem: Problem;
-  /** The node that answered; for a refused line of a batch the path. */
+  /** The address of the node that answered. For a refused line of a batch, this is the path of the request. */
   readonly url: string;
 
   constructor(problem: Problem, url: string) {
@@ -39,27 +39,31 @@ const PROXY_CAUSES: Readonly<Record<number, string>> = {
   504: 'no node has answered it in time',
 };
 
-/** Describes an answer that no node has sent. Its body is left out, because a page may repeat the request's token. */
+/**
+ * Describes an answer that did not come from a node. Its body is left out, because a page may repeat the request's
+ * token.
+ */
 export function foreignAnswer(host: string, status: number): string {
   const cause = PROXY_CAUSES[status] ?? 'check the URL, and that it forwards requests without a login or a redirect';
   return `a proxy or another server at ${host} answered with ${status} instead of a node: ${cause}`;
 }
 
-/** Whether a proxy has answered as an ingress does while its routes are being replaced. */
+/** Returns whether a proxy has answered as an ingress does while its routes are being replaced. */
 export function isMisrouted(error: unknown): boolean {
   return error instanceof ApiError && error.code === 'badAnswer' && [403, 404].includes(error.status);
 }
 
-/** Whether a member has refused a request because it has no quorum. The request has had no effect. */
+/** Returns whether a member has refused a request because it has no quorum. Such a request has had no effect. */
 export function isQuorumLoss(error: unknown): boolean {
   return error instanceof ApiError && error.problem.limit?.name === 'quorumLossMs';
 }
 
+/** An address that did not answer, with the reason. */
 export interface FailedAddress {
   readonly url: string;
   /** A human-readable cause, such as "connection refused". */
   readonly reason: string;
-  /** What to do about it, if that is certain. */
+  /** What the user can do about it, if that is certain. */
   readonly next?: string;
 }
 
@@ -76,8 +80,8 @@ export class UnreachableError extends Error {
 }
 
 /**
- * The connection was lost after the request was sent, and the request must not be sent twice. It may have been carried
- * out or not.
+ * The connection was lost after a request was sent that must not be sent twice. The request may or may not have taken
+ * effect.
  */
 export class OutcomeUnknownError extends Error {
   override readonly name = 'OutcomeUnknownError';
@@ -102,7 +106,7 @@ export class ProtocolError extends Error {
 /** The errors that this client throws. An abort throws the reason of the signal instead. */
 export type ClientError = ApiError | UnreachableError | OutcomeUnknownError | ProtocolError;
 
-/** Whether an error is one of these four. */
+/** Returns whether an error is an ApiError, UnreachableError, OutcomeUnknownError or ProtocolError. */
 export function isClientError(error: unknown): error is ClientError {
   return (
     error instanceof ApiError ||

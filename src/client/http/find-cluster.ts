@@ -9,8 +9,9 @@ interface Globals {
 }
 
 /**
- * The addresses for a client that was given none: those of QUORATE_URL, with QUORATE_TOKEN, which are in the
- * environment of each job; in a web page its origin; else the default port of this machine.
+ * Returns the addresses and the token for a client that was given none. They come from QUORATE_URL and QUORATE_TOKEN,
+ * which every job has in its environment. Without that address, a web page uses its origin, and a program the default
+ * port of this machine.
  */
 export function findCluster({ process, location }: Globals = globalThis): Pick<TransportOptions, 'urls' | 'token'> {
   const urls = splitAddresses(plainValue(process?.env?.['QUORATE_URL'] ?? ''));
@@ -19,7 +20,7 @@ export function findCluster({ process, location }: Globals = globalThis): Pick<T
   return { urls, token: token === '' ? null : token };
 }
 
-/** Addresses of nodes, separated by commas. */
+/** Splits a list of addresses that are separated by commas. */
 export function splitAddresses(text: string): string[] {
   return text
     .split(',')

@@ -54,7 +54,7 @@ const LOST: Readonly<Record<string, string>> = {
   UND_ERR_BODY_TIMEOUT: 'the response stalled',
 };
 
-/** Browsers do not say why a fetch failed; that counts as lost. */
+/** Classifies an error of `fetch`. Browsers do not say why a fetch failed, so their failures count as `lost`. */
 export function failureOf(error: unknown): NetworkFailure {
   if (error instanceof Error && error.name === 'TimeoutError') {
     return { kind: 'lost', reason: TIMED_OUT, cause: error };
@@ -67,7 +67,10 @@ export function failureOf(error: unknown): NetworkFailure {
   return { kind: 'lost', reason: LOST[code] ?? messageOf(error), cause: error };
 }
 
-/** Node's fetch hides the reason behind one or two causes; several addresses of one host make an AggregateError. */
+/**
+ * Returns the code of an error, or an empty string. Node's fetch hides the code behind one or two causes, and behind an
+ * AggregateError if the host has several addresses.
+ */
 function codeOf(error: unknown): string {
   for (let cause: unknown = error, depth = 0; cause instanceof Error && depth < 4; cause = cause.cause, depth += 1) {
     if ('code' in cause && typeof cause.code === 'string') return cause.code;

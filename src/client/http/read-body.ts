@@ -17,7 +17,10 @@ export interface BodyReader {
   cancel(): Promise<void>;
 }
 
-/** @throws ProtocolError when it is not JSON */
+/**
+ * Reads the body of a response as JSON.
+ * @throws ProtocolError if it is not JSON
+ */
 export async function readJson<Value>(response: FetchedResponse): Promise<Value> {
   const text = await response.text();
   try {
@@ -32,7 +35,7 @@ export async function readNothing(response: FetchedResponse): Promise<void> {
   await response.arrayBuffer();
 }
 
-/** The bytes as they arrive. Leaving the loop ends the request. */
+/** Yields the bytes of a response as they arrive. Leaving the loop ends the request. */
 export async function* readChunks(response: FetchedResponse): AsyncGenerator<Uint8Array, void> {
   if (response.body === null) return;
   const reader = response.body.getReader();
@@ -47,6 +50,7 @@ export async function* readChunks(response: FetchedResponse): AsyncGenerator<Uin
       yield value;
     }
   } finally {
+    // Cancelling a stream that has failed rejects with the error that is already being thrown.
     if (!ended) await reader.cancel().catch(() => undefined);
   }
 }

@@ -29,10 +29,11 @@ export interface FetchInit {
 }
 
 export interface TransportOptions {
-  /** `https://HOST:PORT` or `http://HOST:PORT` of one or more nodes, tried in turn. */
+  /** The addresses of one or more nodes, as `https://HOST:PORT` or `http://HOST:PORT`, which are tried in turn. */
   readonly urls: readonly string[];
+  /** The token that authenticates the requests. */
   readonly token?: string | null;
-  /** For tests and for other runtimes. */
+  /** Replaces the global `fetch`, for tests and for other runtimes. */
   readonly fetch?: Fetch;
   /** How long a node may take until its answer begins, in addition to what the request asks it to wait. */
   readonly answerTimeoutMs?: number;
@@ -48,32 +49,46 @@ export type RequestBody = NonNullable<RequestInit['body']>;
 
 export interface ApiRequest {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE';
-  /** With the query, from the root of the API. It is read for each try. */
+  /** The path with the query, from the root of the API. It is read again for each try. */
   readonly path: string;
-  /** Called for each try: a stream can be read only once. `progressed` restarts the time for the answer. */
+  /**
+   * Creates the body for each try, because a stream can be read only once. Calling `progressed` restarts the timeout.
+   */
   readonly body?: (progressed: () => void) => RequestBody;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
-  /** `always`: the request is safe to repeat. `unsent`: only when it is certain that no node has received it. */
+  /**
+   * When the request may be sent again. `always`: it is safe to repeat. `unsent`: only if no node can have received it.
+   */
   readonly repeat: 'always' | 'unsent';
   /** How long the server was asked to wait; the time for the answer starts after it. */
   readonly waitsMs?: number;
-  /** Time for sending the body. It grows after each timeout, because the link may only be slow. */
+  /** The time allowed for sending the body. It grows after each timeout, because the link may only be slow. */
   readonly sendsMs?: number;
-  /** Replaces `unreachableMs`, for callers that continue after a restart. */
+  /** Overrides the transport's `unreachableMs`, for callers that continue after a restart. */
   readonly unreachableMs?: number;
-  /** Replaces `busyMs`. */
+  /** Overrides the transport's `busyMs`. */
   readonly busyMs?: number;
   /** Until this time of `performance.now`, the request is repeated while a member answers that it has no quorum. */
   readonly awaitsQuorumUntil?: number | undefined;
 }
 
-/** A node may need 30 s to answer that it found no leader, which says more than a timeout of the client. */
+/**
+ * The answer timeout exceeds the 30 s after which a node reports that it found no leader, which says more than a
+ * timeout.
+ */
 const DEFAULTS = { answerTimeoutMs: 40_000, busyMs: 15_000, unreachableMs: 2_000 } as const;
-/** Behind a load balancer, each try may hang at the same dead member. A caller who shortens `unreachableMs` gets fewer. */
+/**
+ * The minimum number of tries, because behind a load balancer several tries may hang at the same dead member. It does
+ * not apply if the caller shortens `unreachableMs`.
+ */
 const TRIES_MIN = 5;
-/** These further tries are short at an address that has timed out, so that a frozen node is reported soon. */
+/**
+ * The shortest timeout of a further try at an address that has timed out. It is short, so that a frozen node is
+ * reported soon.
+ */
 const SHORT_TRY_MS = 1_500;
+/** The factor by which `sendsMs` grows after each timeout. */
 const SENDS_GROWTH = 4;
 const FIRST_PAUSE_MS = 50;
 const LAST_PAUSE_MS = 1_000;
@@ -111,13 +126,17 @@ export class Transport {
     return { url: this.#urls[this.#current] ?? '', token: this.#token };
   }
 
-  /** `awaitsQuorumUntil` for a followed stream. It fails like other requests if the cluster never served this client. */
+  /**
+   * The `awaitsQuorumUntil` of a followed stream. Such a stream waits for a quorum indefinitely, but only once the
+   * cluster has served this client. Before that it fails like other requests.
+   */
   get followsUntil(): number | undefined {
     return this.#wasServed ? Infinity : undefined;
   }
 
   /**
-   * Returns what `read` makes of the first answer with status 2xx. A connection that breaks meanwhile counts as lost.
+   * Sends a request, and returns what `read` makes of the first answer with status 2xx. A connection that breaks while
+   * `read` runs counts as lost.
    * @throws ApiError, UnreachableError, OutcomeUnknownError, ProtocolError, or the signal's reason
    */
   async send<Value>(request: ApiRequest, read: (response: FetchedResponse) => Promise<Value> | Value): Promise<Value> {
@@ -141,19 +160,20 @@ export class Transport {
       }
       this.leave(url);
       timeouts.set(url, result.kind === 'lost' && result.reason === TIMED_OUT ? missed + 1 : 0);
-      // The time begins now, because a proxy may cut a request after any time.
+      // The time for retries begins at the first failure, because a proxy may cut a request after any time.
       givesUpAt ??= performance.now() + unreachableMs;
       if (request.repeat !== 'always') refuseRepetition(result, url);
       if (result.kind === 'busy' && awaitsQuorumUntil !== undefined && isQuorumLoss(result.error)) {
         outage = { error: result.error, tries, until: awaitsQuorumUntil };
         givesUpAt = performance.now() + unreachableMs;
       } else if (result.kind === 'busy') {
-        // The time begins now, because an upload may be refused only at its end.
+        // The time for retries begins at the first refusal, because an upload may be refused only at its end.
         if (busy === null) givesUpAt = Math.max(givesUpAt, performance.now() + busyMs);
         busy = result.error;
       } else failed.set(url, failedAddress(url, result));
       if (tries < this.#urls.length) continue;
-      // A member's answer counts until its next turn, however long the other addresses take to fail.
+      // A member's report that it has no quorum counts until that member is tried again, however long the other
+      // addresses take to fail.
       if (outage !== null && tries - outage.tries < this.#urls.length) {
         this.#onQuorumWait?.();
         this.#onQuorumWait = undefined;
@@ -167,12 +187,18 @@ export class Transport {
     }
   }
 
-  /** Makes further requests start at another node. @param url of a node that has failed, or of its response */
+  /**
+   * Makes further requests start at another node.
+   * @param url the address of a node that has failed, or the URL of its response
+   */
   leave(url: string): void {
     if (`${url}/`.startsWith(`${this.address.url}/`)) this.#current = (this.#current + 1) % this.#urls.length;
   }
 
-  /** @param timeouts of this request at the address, in a row */
+  /**
+   * Returns the timeout of one try, in milliseconds.
+   * @param timeouts how many times in a row this request has timed out at the address
+   */
   #timeFor({ waitsMs = 0, sendsMs = 0 }: ApiRequest, timeouts: number, givesUpAt = Infinity): number {
     const leftMs = timeouts === 0 ? Infinity : Math.max(SHORT_TRY_MS, givesUpAt - performance.now());
     return waitsMs + sendsMs * SENDS_GROWTH ** timeouts + Math.min(leftMs, this.#options.answerTimeoutMs);
@@ -233,7 +259,10 @@ export class Transport {
 type Unanswered = { readonly kind: 'busy'; readonly error: ApiError } | NetworkFailure;
 type Attempt<Value> = { readonly kind: 'answered'; readonly value: Value } | Unanswered;
 
-/** @throws OutcomeUnknownError or ApiError unless it is certain that the request has had no effect */
+/**
+ * Checks that a request that is not safe to repeat has had no effect.
+ * @throws OutcomeUnknownError or ApiError unless that is certain
+ */
 function refuseRepetition(result: Unanswered, url: string): void {
   switch (result.kind) {
     case 'busy':
@@ -248,7 +277,10 @@ function refuseRepetition(result: Unanswered, url: string): void {
   }
 }
 
-/** `HOST:PORT` means `http://HOST:PORT`. @throws TypeError */
+/**
+ * Normalises the address of a node. `HOST:PORT` means `http://HOST:PORT`.
+ * @throws TypeError if it is not a plain http or https URL
+ */
 export function baseUrl(text: string): string {
   const url = new URL(/^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? text : `http://${text}`);
   const shown = shownAddress(text);
@@ -260,7 +292,7 @@ export function baseUrl(text: string): string {
   return `${url.origin}${url.pathname.replace(/\/+$/, '')}`;
 }
 
-/** An invalid address for a message, which may end up in a log: without what may be a password or a token. */
+/** Masks what may be a password or a token in an invalid address, because the message may end up in a log. */
 export function shownAddress(text: string): string {
   return text.replace(/^([a-z][a-z0-9+.-]*:\/\/)?.*@/is, '$1***@').replace(/([?#]).*/s, '$1***');
 }
@@ -274,7 +306,7 @@ const CODES_BY_STATUS: Readonly<Record<number, string>> = {
   503: 'overloaded',
 };
 
-/** A node answers with HTML only when such a file is downloaded. */
+/** Returns whether the response is HTML, with which a node answers only when such a file is downloaded. */
 function isPage({ headers }: FetchedResponse): boolean {
   return headers.get('content-type')?.startsWith('text/html') === true;
 }
@@ -282,6 +314,7 @@ function isPage({ headers }: FetchedResponse): boolean {
 /** Reads the problem that a node reports. A proxy may answer with anything. */
 async function readProblem(response: FetchedResponse, method: ApiRequest['method'], url: string): Promise<Problem> {
   const { status } = response;
+  // If the body cannot be read, the status alone describes the problem.
   const text = (await response.text().catch(() => '')).slice(0, PROBLEM_MAX_CHARACTERS);
   const problem = parseProblem(text);
   const fallback = response.statusText === '' ? `status ${status}` : response.statusText;
@@ -302,6 +335,7 @@ function parseProblem(text: string): Partial<Problem> | null {
     const hasCode = typeof value === 'object' && value !== null && 'code' in value && typeof value.code === 'string';
     return hasCode ? (value as Partial<Problem>) : null;
   } catch {
+    // A body that is not JSON comes from a proxy, and is described by its status.
     return null;
   }
 }
@@ -310,7 +344,10 @@ function failedAddress(url: string, { reason, next }: NetworkFailure): FailedAdd
   return { url, reason, ...(next === undefined ? {} : { next }) };
 }
 
-/** The delay grows with each round and has jitter, so that not all clients return to a restarted node at once. */
+/**
+ * Waits before the next round of tries. The delay grows with each round and has jitter, so that not all clients return
+ * to a restarted node at once.
+ */
 export async function sleepBeforeRetry(round: number, signal: AbortSignal | undefined): Promise<void> {
   const ms = backoffMs(round - 1, { minMs: FIRST_PAUSE_MS, maxMs: LAST_PAUSE_MS });
   await sleep(withJitter(ms, Math.random), { signal });

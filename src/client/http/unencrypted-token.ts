@@ -11,8 +11,8 @@ interface Globals {
 }
 
 /**
- * Describes the first address to which the token would cross a network unencrypted; null if there is none.
- * @throws TypeError when an address is not a URL
+ * Returns a warning about the first address to which the token would cross a network unencrypted, or null.
+ * @throws TypeError if an address is not a URL
  */
 export function unencryptedToken(
   { urls, token = null }: Pick<TransportOptions, 'urls' | 'token'>,
@@ -24,7 +24,9 @@ export function unencryptedToken(
   return `the token is sent to ${url} unencrypted, so others on the network can read it: use https://, which a node serves with --http-tls-cert and --http-tls-key`;
 }
 
-/** Not in browsers, which show that a page is insecure. */
+/**
+ * Prints the warning about an unencrypted token. It does nothing in browsers, which already mark a page as insecure.
+ */
 export function printWarning(message: string): void {
   if (printed) return;
   printed = true;
@@ -35,12 +37,12 @@ export function printWarning(message: string): void {
 /** A process prints the warning once, however many clients it creates. */
 let printed = false;
 
-/** Requests to the unspecified address reach this machine. */
+/** Returns whether a host is this machine. That includes the unspecified address, whose requests reach this machine. */
 function isThisMachine(hostname: string): boolean {
   return /^(127(\.\d+){3}|(.*\.)?localhost|\[::1\]|0\.0\.0\.0|\[::\])$/.test(hostname);
 }
 
-/** A job finds the address of the node that started it, which is on the same machine. */
+/** Returns the addresses that a job was given, which are those of the node that started it on the same machine. */
 function ownNodes(env: Readonly<Record<string, string | undefined>>): readonly string[] {
   return env['QUORATE_JOB_ID'] === undefined ? [] : splitAddresses(env['QUORATE_URL'] ?? '').map(baseUrl);
 }

@@ -14,7 +14,9 @@ const SHARED: ReadonlySet<string> = new Set([
   'follow',
 ]);
 
-/** These options of some methods change nothing for another method that is given an id, or that concerns the whole cluster. */
+/**
+ * These options change nothing for a method that is given an id or concerns the whole cluster, so it may ignore them.
+ */
 const SELECTING: ReadonlySet<string> = new Set(['project', 'attempt']);
 
 /**
@@ -31,7 +33,9 @@ export function refuseUnknownOptions(others: object, request?: object): void {
   }
 }
 
-/** For a query whose remaining fields are all sent, so that the node refuses those that it does not know. */
+/**
+ * Removes the shared options from a query whose remaining fields are all sent, so that the node refuses unknown ones.
+ */
 export function withoutSharedOptions<Query extends object>(query: Query): Query {
   const fields = Object.entries(query).filter(([name]) => name === 'consistency' || !SHARED.has(name));
   return Object.fromEntries(fields) as Query;

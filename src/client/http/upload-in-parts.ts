@@ -1,6 +1,6 @@
 /** Where an upload continues, according to a node. */
 export interface UploadPosition {
-  /** It changes if the cluster has lost what was sent. */
+  /** The id of the upload. It changes if the cluster has lost what was sent. */
   readonly upload: string;
   readonly offset: number;
   readonly stored: boolean;
@@ -10,21 +10,23 @@ export interface PartedUpload<Answer> {
   readonly size: number;
   /** Sends the bytes from the offset to `end`, which is exclusive, with one try. */
   readonly send: (from: UploadPosition, end: number) => Promise<Answer>;
-  /** Returns a function that pauses after a failure, or throws it. A new one is used after each progress. */
+  /**
+   * Returns a function that pauses after a failure, or throws it to give up. A new one is created after each success.
+   */
   readonly retries: () => (error: unknown) => Promise<void>;
   /** Why the blob could not be sent in one request. */
   readonly failure: unknown;
 }
 
 const PART_BYTES = { min: 64 * 1024, first: 1024 * 1024, max: 64 * 1024 * 1024 } as const;
-/** After a part that took less time, the next is twice as large. */
+/** If a part takes less than this time, the next part is twice as large. */
 const QUICK_PART_MS = 2_000;
 const RESTARTS_MAX = 3;
 
 /**
- * Sends a blob in parts that take a few seconds each, because a proxy may pass on nothing of a request that is cut. After
- * the last byte, empty parts wait for the copies.
- * @param begun the answer to an empty part without an upload
+ * Sends a blob in parts that take a few seconds each, because a proxy may pass on nothing of a request that is cut.
+ * After the last byte, it sends empty parts until the cluster has made the copies.
+ * @param begun the answer to the empty part that began the upload
  * @returns the answer that says `stored`
  */
 export async function uploadInParts<Answer extends UploadPosition>(
@@ -33,7 +35,7 @@ export async function uploadInParts<Answer extends UploadPosition>(
 ): Promise<Answer> {
   let position = begun;
   let lastFailure = failure;
-  let after = retries();
+  let pauseOrThrow = retries();
   let partBytes: number = PART_BYTES.first;
   for (let restarts = 0; !position.stored;) {
     if (restarts > RESTARTS_MAX) throw lastFailure;
@@ -43,10 +45,11 @@ export async function uploadInParts<Answer extends UploadPosition>(
       position = await send(before, Math.min(size, before.offset + partBytes));
       if (position.offset <= before.offset && position.offset < size) restarts += 1;
       if (performance.now() - sentAt < QUICK_PART_MS) partBytes = Math.min(partBytes * 2, PART_BYTES.max);
-      after = retries();
+      pauseOrThrow = retries();
     } catch (error) {
       partBytes = Math.max(partBytes / 2, PART_BYTES.min);
-      await after((lastFailure = error));
+      lastFailure = error;
+      await pauseOrThrow(error);
     }
   }
   return position;

@@ -40,7 +40,10 @@ const NOTHING: Page<never> = { items: [], nextCursor: null };
 
 const STATUS_ORDER = ['running', 'ready', 'failed', 'canceled', 'manual', 'blocked', 'success'] as const;
 
-/** The job tree: pipelines with their stages and jobs, and what these have started. It is not one snapshot. */
+/**
+ * Reads the job tree: pipelines with their stages and jobs, and what these have started. The tree is read with several
+ * requests, so it is not a consistent snapshot.
+ */
 export class JobTreeClient {
   readonly #clients: JobTreeDependencies;
 
@@ -48,13 +51,13 @@ export class JobTreeClient {
     this.#clients = clients;
   }
 
-  /** The pipeline, job, group, test run or build with this whole id, without its children; null if there is none. */
+  /** Returns the pipeline, job, group, test run or build with this whole id, without its children, or null. */
   async find(
     id: string,
     { project, ...call }: CallOptions & { readonly project?: string } = {},
   ): Promise<TreeNode | null> {
     const { jobs, groups, pipelines, testRuns, invocations } = this.#clients;
-    // A pipeline has the id of its group.
+    // Pipelines are tried before groups, because a pipeline has the id of its group.
     const withUuid = [
       () => jobs.get(id, call).then(jobNode),
       () => pipelines.get(id, call).then(pipelineNode),
@@ -69,7 +72,7 @@ export class JobTreeClient {
     return null;
   }
 
-  /** Loads the level below a node. That of a pipeline comes with the jobs of all its stages. */
+  /** Loads the level below a node. For a pipeline, the level includes the jobs of all its stages. */
   async children(node: TreeNode, call: CallOptions = {}): Promise<TreeLevel> {
     const { id, project, group } = node;
     if (id === null) return node.children ?? NO_CHILDREN;
@@ -93,21 +96,30 @@ export class JobTreeClient {
   }
 
   /**
-   * The node with all levels below it, the upper ones first, for at most 500 nodes; the others have no `children`. What
-   * belongs below several nodes appears below the highest.
+   * Returns the node with all levels below it. The children of at most 500 nodes are loaded, upper levels first, and
+   * the other nodes have no `children`. A node that belongs below several others appears only below the highest.
    */
   async load(root: TreeNode, call: CallOptions = {}): Promise<TreeNode> {
     const loaded = new Map<TreeNode, TreeLevel>();
     const seen = new Set([nodeKey(root)]);
-    const isNew = (node: TreeNode): boolean => node.id === null || seen.size < seen.add(nodeKey(node)).size;
+    const isNew = (node: TreeNode): boolean => {
+      if (node.id === null) return true;
+      const key = nodeKey(node);
+      if (seen.has(key)) return false;
+      seen.add(key);
+      return true;
+    };
     const requests = new Semaphore(expandedAtOnce);
     let room: number = expandedNodes;
-    const read = async (node: TreeNode): Promise<TreeLevel | null> =>
-      node.children ?? ((room -= 1) < 0 ? null : await requests.run(() => this.children(node, call)));
+    const read = async (node: TreeNode): Promise<TreeLevel | null> => {
+      if (node.children) return node.children;
+      room -= 1;
+      return room < 0 ? null : await requests.run(() => this.children(node, call));
+    };
     for (let nodes = [root]; nodes.length > 0;) {
       const levels = await Promise.all(nodes.map(read));
-      nodes = nodes.flatMap((node, at) => {
-        const level = levels[at] ?? null;
+      nodes = nodes.flatMap((node, index) => {
+        const level = levels[index] ?? null;
         if (level === null) return [];
         const below = level.nodes.filter(isNew);
         loaded.set(node, { ...level, nodes: below });
@@ -167,18 +179,23 @@ export class JobTreeClient {
     return foldLevel(nodes, pages.every(({ nextCursor }) => nextCursor === null) ? 'none' : 'some');
   }
 
-  /** Replaces jobs by their group if their submitter has created it, because it then holds their work and no other. */
+  /**
+   * Returns the nodes for jobs. A job is replaced by its group if its submitter created that group, because the group
+   * then holds only this work.
+   */
   async #inGroups(jobs: readonly JobView[], ownGroup: string | null, call: CallOptions): Promise<readonly TreeNode[]> {
     const ids = [...new Set(jobs.flatMap(({ group }) => (group === null || group === ownGroup ? [] : group)))];
     const read = (id: string) => ifKnown(this.#clients.groups.get(id, call));
     const groups = await Promise.all(ids.slice(0, levelNodes).map(read));
     const groupOf = ({ group, submittedBy }: JobView) =>
-      groups.find((one) => one?.id === group && one.createdBy === submittedBy);
+      groups.find((candidate) => candidate?.id === group && candidate.createdBy === submittedBy);
     const shown = new Set(jobs.map((job) => groupOf(job) ?? job));
-    return [...shown].map((one) => ('spec' in one ? jobNode(one) : groupNode(one)));
+    return [...shown].map((item) => ('spec' in item ? jobNode(item) : groupNode(item)));
   }
 
-  /** The newest jobs, and if there are more, also older ones that have failed or run. The oldest comes first. */
+  /**
+   * Lists the newest jobs, and if there are more, also older ones that have failed or are running. The oldest is first.
+   */
   async #listJobs(filter: JobQuery, call: CallOptions, limit: number = countedItems): Promise<Page<JobView>> {
     const { jobs } = this.#clients;
     const newest = await jobs.list({ ...filter, limit }, call);
@@ -196,7 +213,10 @@ function nodeKey({ kind, id }: TreeNode): string {
   return `${kind} ${id}`;
 }
 
-/** Null if the node does not know the object. One of version 0.2 also lacks some endpoints and filters. */
+/**
+ * Returns the answer, or null if the node does not know the object. That includes the endpoints and filters that a node
+ * of version 0.2 lacks.
+ */
 async function ifKnown<Answer>(answer: Promise<Answer>): Promise<Answer | null> {
   try {
     return await answer;
@@ -210,7 +230,7 @@ async function listIfKnown<Item>(page: Promise<Page<Item>>): Promise<Page<Item>>
   return (await ifKnown(page)) ?? NOTHING;
 }
 
-/** The stages of a pipeline with their jobs, and below each trigger job those of its child pipeline. */
+/** Returns the stages of a pipeline with their jobs. Below each trigger job are the stages of its child pipeline. */
 function pipelineLevel(project: string, { stages, items }: Pick<PipelineJobsView, 'stages' | 'items'>): TreeLevel {
   const byStage = new Map<string, PipelineJobView[]>();
   for (const job of items) {
@@ -261,7 +281,10 @@ function stageKey(triggers: readonly string[], stage: string): string {
   return JSON.stringify([triggers, stage]);
 }
 
-/** The API has the status only for the stages of the pipeline itself, not for those of its children. */
+/**
+ * Derives the status of a stage from its jobs. The API reports it only for the stages of the pipeline itself, not for
+ * those of child pipelines.
+ */
 function statusOf(jobs: readonly PipelineJobView[]): string {
   const statuses = jobs.map(({ status, allowFailure }) => (status === 'failed' && allowFailure ? 'success' : status));
   return STATUS_ORDER.find((status) => statuses.includes(status)) ?? 'skipped';

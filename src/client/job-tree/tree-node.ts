@@ -6,38 +6,42 @@ import { pipelineLabel } from '../../api/wording/pipeline-number.ts';
 /** One line of the job tree, as plain data. Its texts come from users. */
 export interface TreeNode {
   readonly kind: 'pipeline' | 'stage' | 'trigger' | 'job' | 'group' | 'testRun' | 'build';
-  /** Null for a stage, and for a job of a pipeline that was not submitted. */
+  /** The id of the object. It is null for a stage, and for a job of a pipeline that was not submitted. */
   readonly id: string | null;
   readonly project: string;
   readonly name: string | null;
   /** The number and the title of a pipeline, to show instead of its name. */
   readonly label?: string;
-  /** As the API has it for this kind. A job of a pipeline that waits in the cluster is `pending`. */
+  /** The state as the API reports it for this kind. A job of a pipeline that waits in the cluster is `pending`. */
   readonly state: string;
-  /** Why it has failed or cannot advance, and the like. */
+  /** A short remark, such as why the object has failed or cannot advance. */
   readonly detail: string | null;
   readonly startedAt: string | null;
   readonly finishedAt: string | null;
-  /** Of a job that has started. */
+  /** The times of the last attempt, for a job that has started. */
   readonly lastAttempt?: AttemptTimes;
-  /** Its jobs by state, its test cases by verdict, or its `actions` and how many were `cached`. Zeros are left out. */
+  /**
+   * The counts of jobs by state, of test cases by verdict, or of a build's `actions` and how many were `cached`. Zeros
+   * are left out.
+   */
   readonly counts: Counts;
   /** The group of the workers of a test run, or the one that a job belongs to. */
   readonly group: string | null;
-  /** Null: they were not loaded. */
+  /** The nodes below this one, or null if they were not loaded. */
   readonly children: TreeLevel | null;
 }
 
+/** The nodes directly below one node of the job tree. */
 export interface TreeLevel {
   readonly nodes: readonly TreeNode[];
-  /** What a large level leaves out; null if nothing. */
+  /** A summary of the nodes that a large level leaves out, or null if it is complete. */
   readonly folded: Folded | null;
 }
 
 export interface Folded {
-  /** By state. */
+  /** The number of omitted nodes in each state. */
   readonly counts: Counts;
-  /** There are more than were counted. */
+  /** Whether there are more nodes than were counted. */
   readonly more: boolean;
 }
 
@@ -45,10 +49,10 @@ export type Counts = Readonly<Record<string, number>>;
 
 export const NO_CHILDREN: TreeLevel = { nodes: [], folded: null };
 
-/** The fields that only some kinds have. */
+/** The defaults of the fields that only some kinds of nodes have. */
 export const BLANK = { detail: null, startedAt: null, finishedAt: null, counts: {}, group: null, children: null };
 
-/** How much of its command names a job without a name. */
+/** The number of characters of the command that serve as the name of a job without one. */
 const COMMAND_LENGTH = 60;
 
 export const JOB_TREE_LIMITS = {
@@ -58,7 +62,7 @@ export const JOB_TREE_LIMITS = {
   countedItems: 1000,
   /** The number of nodes whose children are loaded for a whole tree. A job takes five requests. */
   expandedNodes: 500,
-  /** How many of them are loaded at a time. */
+  /** The number of nodes whose children are loaded at the same time. */
   expandedAtOnce: 4,
 } as const;
 
@@ -90,7 +94,7 @@ export function jobNode(job: JobView): TreeNode {
   };
 }
 
-/** The times between which the duration of a node is measured; null if it has not started. */
+/** Returns the times between which the duration of a node is measured, or null if it has not started. */
 export function timesOfNode({ lastAttempt, startedAt, finishedAt }: TreeNode): AttemptTimes | null {
   return lastAttempt ?? (startedAt === null ? null : { startedAt, endedAt: finishedAt });
 }
@@ -185,7 +189,10 @@ function withoutZeros(counts: Counts): Counts {
   return Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
 }
 
-/** Of a large level, keeps what has failed, then what runs, then what is not a job, in the given order. */
+/**
+ * Folds a level that is too large. It keeps the nodes that have failed, then those that are running, then those that
+ * are not jobs, and shows them in their given order.
+ */
 export function foldLevel(all: readonly TreeNode[], unread: Unread = 'none'): TreeLevel {
   const { levelNodes } = JOB_TREE_LIMITS;
   if (all.length <= levelNodes && unread === 'none') return { nodes: all, folded: null };

@@ -7,7 +7,7 @@ import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import { parseObject } from '../streams/event-connection.ts';
 import { followStream } from '../streams/follow-events.ts';
 
-/** Tokens: they authorize requests. */
+/** Manages the tokens that authorize requests. */
 export class TokensClient {
   readonly #calls: Calls;
 
@@ -15,19 +15,22 @@ export class TokensClient {
     this.#calls = calls;
   }
 
-  /** Lists them without their secrets, which are shown only once. */
+  /** Lists all tokens. Their secrets are not included, because they are shown only once. */
   async list({ signal, ...others }: CallOptions = {}): Promise<readonly TokenView[]> {
     refuseUnknownOptions(others);
     return (await this.#calls.call('GET /v1/tokens', { signal })).items;
   }
 
-  /** @param request `ttl` is a duration such as `12h`; by default the token does not expire */
+  /**
+   * Creates a token. Its secret is returned only this once.
+   * @param request `ttl` is a duration such as `12h`; by default the token does not expire
+   */
   create(request: BodyOf<'POST /v1/tokens'>, { signal, ...others }: CallOptions = {}): Promise<CreatedToken> {
     refuseUnknownOptions(others, request);
     return this.#calls.call('POST /v1/tokens', { body: request, signal });
   }
 
-  /** Whether the token of this client has a scope: in one project, or in the whole cluster when none is given. */
+  /** Returns whether the token of this client has a scope in a project, or in the whole cluster if none is given. */
   async can(
     scope: Scope,
     { project, signal, ...others }: CallOptions & { readonly project?: string } = {},
@@ -58,7 +61,7 @@ export class TokensClient {
     return this.#calls.call('POST /v1/tokens/:id/rotate', { params: { id }, body: request, signal });
   }
 
-  /** What `revoke` with the same options would stop. */
+  /** Returns what would stop working if the token were revoked with the same options. */
   uses(
     id: string,
     { created, signal, ...others }: CallOptions & { readonly created?: 'keep' | 'revoke' } = {},
@@ -67,7 +70,10 @@ export class TokensClient {
     return this.#calls.call('GET /v1/tokens/:id/uses', { params: { id }, query: { created }, signal });
   }
 
-  /** Requests with it are refused from now on. @param options `created`: also tokens that were created with it */
+  /**
+   * Revokes a token, so that requests with it are refused from now on.
+   * @param options `created: 'revoke'` also revokes the tokens that were created with it
+   */
   async revoke(
     id: string,
     { created, signal, ...others }: CallOptions & { readonly created?: 'keep' | 'revoke' } = {},
@@ -77,13 +83,13 @@ export class TokensClient {
   }
 }
 
-/** `project` is `default` when it is left out. */
+/** Identifies a secret. `project` is `default` when it is left out. */
 export interface SecretReference {
   readonly name: string;
   readonly project?: string | undefined;
 }
 
-/** Secrets. Values are only sent to the cluster: no answer contains one. */
+/** Manages secrets. Their values are only sent to the cluster: no answer contains one. */
 export class SecretsClient {
   readonly #calls: Calls;
 
@@ -91,7 +97,7 @@ export class SecretsClient {
     this.#calls = calls;
   }
 
-  /** Lists those of all projects when none is named. */
+  /** Lists the secrets of a project, or of all projects if none is named. */
   async list(
     query: { readonly project?: string | undefined } = {},
     { consistency, signal, ...others }: ReadOptions = {},
@@ -100,19 +106,20 @@ export class SecretsClient {
     return (await this.#calls.call('GET /v1/secrets', { query: { consistency, ...query }, signal })).items;
   }
 
-  /** Replaces one of the same name. */
+  /** Creates a secret, or replaces the one with the same name. */
   set({ name, project }: SecretReference, value: string, { signal, ...others }: CallOptions = {}): Promise<SecretView> {
     refuseUnknownOptions(others, { name, project });
     return this.#calls.call('POST /v1/secrets', { body: { name, project, value }, repeat: 'always', signal });
   }
 
+  /** Deletes a secret. Jobs that name it and have not started will fail. */
   async delete({ name, project }: SecretReference, { signal, ...others }: CallOptions = {}): Promise<void> {
     refuseUnknownOptions(others, { name, project });
     await this.#calls.call('DELETE /v1/secrets/:name', { params: { name }, query: { project }, signal });
   }
 }
 
-/** All that are given must match. */
+/** Selects entries of the audit log. An entry must match all fields that are given. */
 export type AuditFilter = QueryOf<'GET /v1/audit/stream'>;
 export type AuditQuery = Omit<QueryOf<'GET /v1/audit'>, 'consistency'>;
 
@@ -126,13 +133,13 @@ export class AuditClient {
     this.#silentMs = silentMs;
   }
 
-  /** One page, newest first. */
+  /** Returns one page of entries, newest first. */
   list(query: AuditQuery = {}, { consistency, signal, ...others }: ReadOptions = {}): Promise<AuditPageView> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/audit', { query: { consistency, ...query }, signal });
   }
 
-  /** New entries as they are written, each once. Ends with the signal, or when the loop is left. */
+  /** Yields new entries as they are written, each once. It ends when the signal aborts or the loop is left. */
   async *follow(
     filter: AuditFilter = {},
     { signal, ...others }: CallOptions = {},

@@ -1,11 +1,13 @@
 import type { BatchLine, Problem } from '../../api/views/views.ts';
 
-/** What is sent to the node for a line, or why the line is refused before it is sent. */
+/** The text that is sent to the node for a line, with the line's `ref`, or the reason why the line is not sent. */
 export type PreparedLine =
-  | { readonly kind: 'send'; readonly text: string; /** Its name. */ readonly ref: string | null }
+  | { readonly kind: 'send'; readonly text: string; readonly ref: string | null }
   | { readonly kind: 'refused'; readonly error: Problem };
 
-type Known = { readonly id: string } | { readonly refusedAs: string };
+type KnownLine =
+  | { readonly kind: 'accepted'; readonly id: string }
+  | { readonly kind: 'refused'; readonly code: string };
 
 /**
  * The names of lines in a batch that is sent in several requests. A node knows only the names of one request, so the
@@ -13,7 +15,7 @@ type Known = { readonly id: string } | { readonly refusedAs: string };
  * sent.
  */
 export class BatchNames {
-  readonly #known = new Map<string, Known>();
+  readonly #known = new Map<string, KnownLine>();
 
   prepare(text: string): PreparedLine {
     // The node reports what is wrong with a line that is not JSON.
@@ -26,7 +28,7 @@ export class BatchNames {
     }
     const error = this.#replaceNames(line);
     if (error === null) return { kind: 'send', text: JSON.stringify(line), ref };
-    if (ref !== null) this.#known.set(ref, { refusedAs: error.code });
+    if (ref !== null) this.#known.set(ref, { kind: 'refused', code: error.code });
     return { kind: 'refused', error };
   }
 
@@ -36,23 +38,29 @@ export class BatchNames {
     if (line.kind === 'refused' || fields === null) return line;
     const error = this.#replaceNames(fields);
     if (error === null) return { ...line, text: JSON.stringify(fields) };
-    if (line.ref !== null) this.#known.set(line.ref, { refusedAs: error.code });
+    if (line.ref !== null) this.#known.set(line.ref, { kind: 'refused', code: error.code });
     return { kind: 'refused', error };
   }
 
-  /** @param answer to a line that was sent */
+  /** Records the node's answer to the line with this `ref`. */
   note(ref: string, answer: BatchLine): void {
-    this.#known.set(ref, 'id' in answer ? { id: answer.id } : { refusedAs: answer.error.code });
+    this.#known.set(
+      ref,
+      'id' in answer ? { kind: 'accepted', id: answer.id } : { kind: 'refused', code: answer.error.code },
+    );
   }
 
-  /** Names of the same request stay, because the node knows them. */
+  /**
+   * Replaces the refs of answered lines by job ids, and returns the problem if the line depends on a refused one. Refs
+   * of the same request stay, because the node knows them.
+   */
   #replaceNames(line: Fields): Problem | null {
     if (!Array.isArray(line.dependsOn)) return null;
-    for (const [at, dependency] of (line.dependsOn as readonly unknown[]).entries()) {
+    for (const [index, dependency] of (line.dependsOn as readonly unknown[]).entries()) {
       if (!isObject(dependency) || typeof dependency.ref !== 'string') continue;
       const known = this.#known.get(dependency.ref);
-      if (known !== undefined && 'refusedAs' in known) return dependencyRefused(dependency.ref, at, known.refusedAs);
-      line.dependsOn[at] = this.#withId(dependency);
+      if (known?.kind === 'refused') return dependencyRefused(dependency.ref, index, known.code);
+      line.dependsOn[index] = this.#withId(dependency);
     }
     const { inputs } = line;
     if (isObject(inputs) && Array.isArray(inputs.outputsOf)) inputs.outputsOf = inputs.outputsOf.map(this.#withId);
@@ -62,14 +70,14 @@ export class BatchNames {
   readonly #withId = (named: unknown): unknown => {
     if (!isObject(named) || typeof named.ref !== 'string') return named;
     const known = this.#known.get(named.ref);
-    if (known === undefined || !('id' in known)) return named;
+    if (known?.kind !== 'accepted') return named;
     const { ref: _, ...rest } = named;
     return { job: known.id, ...rest };
   };
 }
 
-function dependencyRefused(ref: string, at: number, code: string): Problem {
-  const field = `dependsOn[${at}].ref`;
+function dependencyRefused(ref: string, index: number, code: string): Problem {
+  const field = `dependsOn[${index}].ref`;
   const what = `${field}: the line with the ref ${JSON.stringify(ref)} was not accepted (${code})`;
   return refusal('dependencyRefused', 422, field, `${what}, so this line is refused too; submit both again`);
 }
@@ -78,7 +86,7 @@ function refusal(code: string, status: number, field: string, detail: string): P
   return { type: 'about:blank', title: 'Refused', status, code, detail, field };
 }
 
-/** The fields that are read of a line, of its inputs, and of what refers to another line. */
+/** The fields that this file reads from a line, from its inputs, and from a reference to another line. */
 interface Fields {
   ref?: unknown;
   dependsOn?: unknown;
@@ -91,6 +99,7 @@ function parse(text: string): Fields | null {
     const value: unknown = JSON.parse(text);
     return isObject(value) ? value : null;
   } catch {
+    // The line is sent as it is, and the node reports that it is not JSON.
     return null;
   }
 }

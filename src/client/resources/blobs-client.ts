@@ -7,18 +7,24 @@ import { uploadInParts, type UploadPosition } from '../http/upload-in-parts.ts';
 import { refuseUnknownOptions } from '../http/unknown-options.ts';
 
 const TRANSFER_MS = 60 * 60 * 1000;
-/** With the time for the answer, an upload that hangs is repeated after a minute. */
+/**
+ * The timeouts of an upload whose stalls are noticed. With the answer timeout, one that hangs is repeated after a
+ * minute.
+ */
 const WATCHED = { waitsMs: 0, sendsMs: 20_000 } as const;
 const BYTES = { 'content-type': 'application/octet-stream' };
 
 export interface PutOptions extends CallOptions {
-  /** How long one request with the whole blob may take. With `onSent`, how long it may stall: by default a minute. */
+  /**
+   * How long one request with the whole blob may take. With `onSent`, it is how long the request may stall, and
+   * defaults to a minute.
+   */
   readonly transferMs?: number;
-  /** For a `Blob`: called with the number of bytes that were sent. It falls when some are sent again. */
+  /** Called with the number of bytes of a `Blob` that were sent so far. The number falls when some are sent again. */
   readonly onSent?: ((bytes: number) => void) | undefined;
 }
 
-/** Blobs: bytes that are stored under their SHA-256. */
+/** Uploads and downloads blobs, which are bytes that are stored under their SHA-256 hash. */
 export class BlobsClient {
   readonly #calls: Calls;
 
@@ -26,7 +32,11 @@ export class BlobsClient {
     this.#calls = calls;
   }
 
-  /** @param body a function is called for each try. A `Blob` is sent in parts if its request is cut */
+  /**
+   * Uploads a blob under its hash.
+   * @param body a `Blob`, which is sent in parts if its request is cut, or a function that creates the body for each
+   * try
+   */
   async put(hash: string, body: Blob | (() => RequestBody), options: PutOptions = {}): Promise<void> {
     const { transferMs: waitsMs = TRANSFER_MS, signal, onSent, ...others } = options;
     refuseUnknownOptions(others);
@@ -52,7 +62,7 @@ export class BlobsClient {
     }
   }
 
-  /** Null: the node is of a version that accepts no parts. */
+  /** Uploads a blob in parts. Returns null if the node's version does not accept parts. */
   async #putInParts(
     hash: string,
     blob: Blob,
@@ -82,7 +92,8 @@ export class BlobsClient {
         const mayPass =
           isCut(error) || isMisrouted(error) || lacksParts(error) || (error instanceof ApiError && error.retryable);
         if (!mayPass || !hasTime()) throw error;
-        await sleepBeforeRetry((round += 1), signal);
+        round += 1;
+        await sleepBeforeRetry(round, signal);
       };
     };
     const begun = await post({}, {}).catch((error: unknown) => {
@@ -93,8 +104,8 @@ export class BlobsClient {
   }
 
   /**
-   * Puts several blobs with one request. None may be empty or larger than 256 KiB.
-   * @returns their names, as `sha256:…`; the caller has to compare them
+   * Uploads several blobs with one request. None may be empty or larger than 256 KiB.
+   * @returns their names, as `sha256:…`, which the caller must compare with the expected ones
    */
   async putAll(blobs: readonly Uint8Array[], { signal, ...others }: CallOptions = {}): Promise<readonly string[]> {
     refuseUnknownOptions(others);
@@ -104,7 +115,10 @@ export class BlobsClient {
     return (await this.#calls.transport.send(sent, readJson<AnswerOf<'POST /v1/blobs'>>)).names;
   }
 
-  /** The size of a blob. ApiError `notFound` when no node has it. */
+  /**
+   * Returns the size of a blob.
+   * @throws ApiError `notFound` if no node has it
+   */
   async stat(hash: string, { signal, ...others }: CallOptions = {}): Promise<{ readonly size: number }> {
     refuseUnknownOptions(others);
     try {
@@ -124,13 +138,16 @@ export class BlobsClient {
     }
   }
 
-  /** Those of the names, as `sha256:…`, that no node has. */
+  /** Returns those of the names, given as `sha256:…`, whose blobs no node has. */
   async missing(names: readonly string[], { signal, ...others }: CallOptions = {}): Promise<readonly string[]> {
     refuseUnknownOptions(others);
     return (await this.#calls.call('POST /v1/blobs/missing', { body: { names }, repeat: 'always', signal })).missing;
   }
 
-  /** The bytes as they arrive. The caller has to check their hash. UnreachableError when the connection breaks. */
+  /**
+   * Downloads a blob, and returns its bytes as they arrive. The caller must check their hash.
+   * @throws UnreachableError if the connection breaks
+   */
   get(
     hash: string,
     { signal, offset = 0, ...others }: DownloadOptions = {},
@@ -140,6 +157,7 @@ export class BlobsClient {
   }
 }
 
+/** Returns whether the network or a proxy has interrupted a request. */
 function isCut(error: unknown): boolean {
   return (
     error instanceof UnreachableError || (error instanceof ApiError && error.retryable && error.code === 'badAnswer')
@@ -150,7 +168,7 @@ function lacksParts(error: unknown): boolean {
   return error instanceof ApiError && error.code === 'notFound';
 }
 
-/** `fetch` reports a file that has changed like a failure of the network. */
+/** Returns whether a blob can still be read. `fetch` reports a file that has changed like a failure of the network. */
 function isReadable(blob: Blob): Promise<boolean> {
   return blob
     .slice(0, 1)
@@ -161,46 +179,53 @@ function isReadable(blob: Blob): Promise<boolean> {
     );
 }
 
-/** Only on request, because not every browser can send a stream. */
+/**
+ * Returns a body that reports its progress to `onSent`. Without that callback it returns the blob itself, because not
+ * every browser can send a stream.
+ */
 function counted(blob: Blob, offset: number, onSent: PutOptions['onSent'], progressed: () => void): RequestBody {
   if (onSent === undefined) return blob;
   let sent = offset;
   const counter = new TransformStream<Uint8Array, Uint8Array>({
     transform(chunk, controller) {
       progressed();
-      onSent((sent += chunk.length));
+      sent += chunk.length;
+      onSent(sent);
       controller.enqueue(chunk);
     },
   });
   return blob.stream().pipeThrough(counter);
 }
 
-/** Puts the length of each blob before it, as an unsigned integer of 32 bits in big endian. */
+/** Concatenates blobs, each preceded by its length as a big-endian unsigned 32-bit integer. */
 function framed(blobs: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(blobs.reduce((sum, { length }) => sum + LENGTH_BYTES + length, 0));
   const view = new DataView(bytes.buffer);
-  let at = 0;
+  let offset = 0;
   for (const blob of blobs) {
-    view.setUint32(at, blob.length);
-    bytes.set(blob, at + LENGTH_BYTES);
-    at += LENGTH_BYTES + blob.length;
+    view.setUint32(offset, blob.length);
+    bytes.set(blob, offset + LENGTH_BYTES);
+    offset += LENGTH_BYTES + blob.length;
   }
   return bytes;
 }
 
-/** The memory of blobs that follow each other as `framed` would write them; otherwise null. */
+/**
+ * Returns the memory of the blobs without copying if they already lie in it as `framed` would write them, or else null.
+ */
 function framedAlready(blobs: readonly Uint8Array[]): Uint8Array<ArrayBuffer> | null {
   const { buffer, byteOffset = 0 } = blobs[0] ?? {};
   if (!(buffer instanceof ArrayBuffer) || byteOffset < LENGTH_BYTES) return null;
   const view = new DataView(buffer);
   const start = byteOffset - LENGTH_BYTES;
-  let at = start;
+  let offset = start;
   for (const blob of blobs) {
-    if (blob.buffer !== buffer || blob.byteOffset !== at + LENGTH_BYTES || view.getUint32(at) !== blob.length)
+    if (blob.buffer !== buffer || blob.byteOffset !== offset + LENGTH_BYTES || view.getUint32(offset) !== blob.length)
       return null;
-    at += LENGTH_BYTES + blob.length;
+    offset += LENGTH_BYTES + blob.length;
   }
-  return new Uint8Array(buffer, start, at - start);
+  return new Uint8Array(buffer, start, offset - start);
 }
 
+/** The size of the length that precedes each blob in a request with several. */
 export const LENGTH_BYTES = 4;

@@ -2,11 +2,11 @@ import type { Calls } from '../http/calls.ts';
 import { type EventOptions, followEvents } from '../streams/follow-events.ts';
 
 export interface EventsClientOptions {
-  /** A connection is replaced when nothing arrived for this long. */
+  /** A connection is replaced when nothing has arrived for this long. */
   readonly silentMs: number;
 }
 
-/** Events: what changes in the cluster. */
+/** Follows the changes in the cluster. */
 export class EventsClient {
   readonly #calls: Calls;
   readonly #silentMs: number;
@@ -17,8 +17,8 @@ export class EventsClient {
   }
 
   /**
-   * Changes as they happen, each `event` once. A `gap` means that some are lost, so that the current state has to be
-   * read again. Ends with the signal, or when the loop is left.
+   * Yields changes as they happen, each `event` once. A `gap` means that some events were lost, so the current state
+   * must be read again. It ends when the signal aborts or the loop is left.
    */
   follow(options: EventOptions = {}): ReturnType<typeof followEvents> {
     const { transport, reconnectMs } = this.#calls;

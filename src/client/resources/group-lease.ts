@@ -10,7 +10,7 @@ type GroupRequest = BodyOf<'POST /v1/groups'>;
  * suspended or blocks its thread.
  */
 const DEFAULT_LEASE = '5m';
-/** After a renewal at a node that hangs, there is still time for two more. */
+/** Renewals are this frequent so that there is time for two more after one at a node that hangs. */
 const RENEWALS_PER_LEASE = 4;
 const RETRY_MS = 1000;
 
@@ -27,7 +27,7 @@ export async function createWithDefaultLease(
   }
 }
 
-/** See `GroupsClient.keepLease`. */
+/** Implements `GroupsClient.keepLease`. */
 export async function keepLease(calls: Calls, { id, lease }: GroupView, stop: AbortSignal): Promise<void> {
   if (lease === undefined) return;
   const intervalMs = Math.ceil(lease.durationMs / RENEWALS_PER_LEASE);
@@ -42,14 +42,17 @@ export async function keepLease(calls: Calls, { id, lease }: GroupView, stop: Ab
       await sleepOrAbort(intervalMs, { signal: stop });
     } catch (error) {
       if (isRefusal(error)) throw error;
-      // Only the cluster knows whether the lease is over, because its own outages do not count.
+      // The renewal is retried without a deadline. Only the cluster knows whether the lease is over, because its own
+      // outages do not count.
       if (timeout.aborted) calls.transport.leave(url);
       await sleepOrAbort(RETRY_MS, { signal: stop });
     }
   }
 }
 
-/** The code `badAnswer` comes from a proxy, not from a node. */
+/**
+ * Returns whether a node has refused the renewal for good. The code `badAnswer` comes from a proxy, not from a node.
+ */
 function isRefusal(error: unknown): boolean {
   return error instanceof ApiError && error.status < 500 && !error.retryable && error.code !== 'badAnswer';
 }

@@ -17,7 +17,7 @@ export interface GroupsClientDependencies {
   readonly events: EventsClient;
 }
 
-/** Groups: sets of jobs that accept more until they are closed. */
+/** Manages groups, which are sets of jobs that accept more until they are closed. */
 export class GroupsClient {
   readonly #calls: Calls;
   readonly #others: GroupsClientDependencies;
@@ -27,7 +27,10 @@ export class GroupsClient {
     this.#others = others;
   }
 
-  /** Resolves once a majority of the cluster has the group. The `group` of a job's spec puts the job into it. */
+  /**
+   * Creates a group, and resolves once a majority of the cluster has it. A job joins it by naming it as `group` in its
+   * spec.
+   */
   create(request: GroupRequest = {}, { idempotencyKey, signal, ...others }: SubmitOptions = {}): Promise<GroupView> {
     refuseUnknownOptions(others, request);
     return this.#calls.call('POST /v1/groups', {
@@ -43,7 +46,7 @@ export class GroupsClient {
     return this.#calls.call('GET /v1/groups/:id', { params: { id }, signal });
   }
 
-  /** One page, newest first. */
+  /** Returns one page of groups, newest first. */
   list(query: QueryOf<'GET /v1/groups'> = {}, { signal, ...others }: CallOptions = {}): Promise<Page<GroupView>> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/groups', { query, signal });
@@ -61,33 +64,41 @@ export class GroupsClient {
     return this.#calls.call('POST /v1/groups/:id/cancel', { params: { id }, repeat: 'always', signal });
   }
 
-  /** Begins the lease of the group again. @throws ApiError `leaseExpired` if that is too late */
+  /**
+   * Renews the lease of the group.
+   * @throws ApiError `leaseExpired` if it is too late
+   */
   renew(id: string, { signal, ...others }: CallOptions = {}): Promise<GroupView> {
     refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/groups/:id/renew', { params: { id }, repeat: 'always', signal });
   }
 
   /**
-   * Renews the lease of the group, also through outages. It resolves when the signal aborts, or when the group has no
-   * lease to renew, as after it has finished.
-   * @throws ApiError when the cluster refuses a renewal, for example with `leaseExpired`
+   * Keeps renewing the lease of the group, even through outages. It resolves when the signal aborts, or when the group
+   * has no lease to renew, as after it has finished.
+   * @throws ApiError if the cluster refuses a renewal, for example with `leaseExpired`
    */
   keepLease(group: GroupView, { signal = new AbortController().signal, ...others }: CallOptions = {}): Promise<void> {
     refuseUnknownOptions(others);
     return keepLease(this.#calls, group, signal);
   }
 
-  /** The group once it is closed and all its jobs are final, or as it is at the timeout. */
+  /**
+   * Waits until the group is closed and all its jobs are final, and returns it. At the timeout, returns it as it is.
+   */
   wait(id: string, options: WaitOptions = {}): Promise<GroupView> {
     return this.#calls.poll('GET /v1/groups/:id/wait', id, ({ state }) => state === 'finished', options);
   }
 
   /**
-   * Runs a job for each item, in a new group, and yields each item with how its job ended; a failed job is a result
-   * too. Items are read while jobs run, at most `ahead` of the results that were taken, so the source may be endless.
-   * Until a loop begins, the jobs run without that limit. Leaving the loop early, an error and the signal cancel the jobs that are not final.
+   * Runs a job for each item, in a new group, and yields each item with the result of its job. A failed job is a result
+   * too.
+   *
+   * Items are read while jobs run, but at most `ahead` beyond the results that were consumed, so the source may be
+   * endless. That limit does not apply until a loop over the results begins. Leaving the loop early, an error or the
+   * signal cancels the jobs that are not final.
    * @param toSpec called once for each item, in order
-   * @throws ApiError when a job is refused; what `items` or `toSpec` threw; the other errors of this client when no
+   * @throws ApiError if a job is refused; whatever `items` or `toSpec` threw; the other errors of this client if no
    * node was reachable for `reconnectMs`
    */
   map<Item>(

@@ -37,6 +37,7 @@ const LOG_MATCHES = 1000;
 /** How long a node may take to cancel a long queue. */
 const CANCEL_ALL_MS = 10 * 60_000;
 
+/** The default of `maxOutputBytes`. */
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
 
 export interface SubmitOptions extends CallOptions {
@@ -49,8 +50,8 @@ export interface SubmitOptions extends CallOptions {
 
 export interface JobSubmitOptions extends SubmitOptions {
   /**
-   * `group`: the key belongs to the group of the job, so that clients with different tokens get one job for it. Needs
-   * `idempotencyKey` and a `group` in the spec. `token` when left out.
+   * The owner of the idempotency key. Default: `token`. With `group`, clients with different tokens get the same job
+   * for one key. That needs an `idempotencyKey`, and a `group` in the spec.
    */
   readonly keyScope?: 'token' | 'group';
 }
@@ -66,19 +67,19 @@ export interface JobQuery
 export type CancelFilter = BodyOf<'POST /v1/jobs/cancel'>;
 
 export interface OutputQuery extends PageQuery {
-  /** The last attempt when left out. */
+  /** The number of the attempt. Default: the last one. */
   readonly attempt?: number;
-  /** Only this file. */
+  /** Lists only the file with this path. */
   readonly path?: string;
 }
 
 export interface JobsClientOptions {
-  /** A connection that follows a log is replaced when nothing arrived for this long. */
+  /** A connection that follows a log is replaced when nothing has arrived for this long. */
   readonly silentMs: number;
 }
 
 export interface RunOptions extends SubmitOptions {
-  /** Bytes that are kept of stdout and of stderr: 16 MiB when left out. */
+  /** The maximum size of stdout, and of stderr, in bytes. Default: 16 MiB. */
   readonly maxOutputBytes?: number;
 }
 
@@ -91,7 +92,7 @@ export interface RanJob {
 
 type BatchAnswers = AsyncGenerator<BatchLine, void>;
 
-/** Jobs: each is a command that runs on a machine with enough free resources. */
+/** Submits and manages jobs. Each job is a command that runs on a machine with enough free resources. */
 export class JobsClient {
   readonly #calls: Calls;
   readonly #silentMs: number;
@@ -101,7 +102,10 @@ export class JobsClient {
     this.#silentMs = silentMs;
   }
 
-  /** Resolves once a majority of the cluster has the job. ApiError `invalidRequest` names the `field` at fault. */
+  /**
+   * Submits a job, and resolves once a majority of the cluster has it.
+   * @throws ApiError `invalidRequest`, whose problem names the `field` at fault
+   */
   submit(spec: JobSpec, { idempotencyKey, keyScope, signal, ...others }: JobSubmitOptions = {}): Promise<JobView> {
     refuseUnknownOptions(others, spec);
     // A generated key would be of no use to the other clients of a group.
@@ -113,9 +117,9 @@ export class JobsClient {
   }
 
   /**
-   * Submits a job and waits for its end and its output. A failed job is a result too. An error and the signal cancel
-   * it.
-   * @throws RangeError when it writes more than `maxOutputBytes`
+   * Submits a job, waits until it ends, and returns it with its output. A failed job is a result too. An error or the
+   * signal cancels the job.
+   * @throws RangeError if the job writes more than `maxOutputBytes`
    */
   async run(spec: JobSpec, { maxOutputBytes = MAX_OUTPUT_BYTES, ...options }: RunOptions = {}): Promise<RanJob> {
     if ('timeoutMs' in options)
@@ -140,7 +144,10 @@ export class JobsClient {
     }
   }
 
-  /** Like the other form. Awaiting the result waits until all jobs are submitted, and gives the same answers. */
+  /**
+   * Submits a list of jobs, and yields their answers in order. Awaiting the result waits until all jobs are submitted,
+   * and gives the same answers.
+   */
   submitAll(specs: readonly BatchJobSpec[], options?: BatchOptions): BatchAnswers & PromiseLike<BatchAnswers>;
   /** Submits any number of jobs, even if nothing iterates. The answers come in order while jobs are still being sent. */
   submitAll(specs: AsyncIterable<BatchJobSpec>, options?: BatchOptions): BatchAnswers;
@@ -150,7 +157,7 @@ export class JobsClient {
     return Array.isArray(specs) ? work.awaitable() : work.results;
   }
 
-  /** The same for specs that are already JSON, one per line. The node checks them. */
+  /** Works like `submitAll` for specs that are already JSON, one per line. The node validates them. */
   submitLines(lines: AsyncIterable<string>, options: BatchOptions = {}): AsyncGenerator<BatchLine, void> {
     return this.#startBatch(lines, options).results;
   }
@@ -165,13 +172,16 @@ export class JobsClient {
     });
   }
 
-  /** ApiError `notFound` when there is no such job. Final jobs are kept for their `retention`. */
+  /**
+   * Returns a job. Final jobs are kept for their `retention`.
+   * @throws ApiError `notFound` if there is no such job
+   */
   get(id: string, { signal, ...others }: CallOptions = {}): Promise<JobView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/jobs/:id', { params: { id }, signal });
   }
 
-  /** One page, newest first. */
+  /** Returns one page of jobs, newest first. */
   list(query: JobQuery = {}, { signal, ...others }: CallOptions = {}): Promise<Page<JobView>> {
     refuseUnknownOptions(others, query);
     const { labels, label, ...filter } = query;
@@ -182,7 +192,7 @@ export class JobsClient {
     return this.#calls.call('GET /v1/jobs', { query: { ...filter, label: labelsIn(labels, label) }, signal });
   }
 
-  /** Iterates over all pages; `limit` is the size of each. */
+  /** Yields the jobs of all pages, newest first. `limit` is the size of each page. */
   async *all(query: JobQuery = {}, options: CallOptions = {}): AsyncGenerator<JobView, void> {
     let cursor: string | null = query.cursor ?? null;
     do {
@@ -192,14 +202,15 @@ export class JobsClient {
     } while (cursor !== null);
   }
 
-  /** The job once it is final, or as it is at the timeout. */
+  /** Waits until the job is final, and returns it. At the timeout, returns it as it is. */
   wait(id: string, options: WaitOptions = {}): Promise<JobView> {
     return this.#calls.poll('GET /v1/jobs/:id/wait', id, isFinalView, options);
   }
 
   /**
-   * `queued` cancels the job only if it is still waiting or queued. A job that runs is final some time after the answer.
-   * ApiError `alreadyFinal` when it has ended.
+   * Cancels a job. A running job becomes final some time after the answer. With `mode: 'queued'`, the job is cancelled
+   * only if it is still waiting or queued.
+   * @throws ApiError `alreadyFinal` if the job has ended
    */
   cancel(
     id: string,
@@ -209,10 +220,12 @@ export class JobsClient {
     return this.#calls.call('POST /v1/jobs/:id/cancel', { params: { id }, query: { mode }, repeat: 'always', signal });
   }
 
-  /** Cancels the unfinished jobs that have all the `labels`, of which there must be one. Returns their number. */
+  /**
+   * Cancels the unfinished jobs that have all the `labels`, and returns their number. At least one label is required.
+   */
   async cancelAll(filter: CancelFilter, { signal, ...others }: CallOptions = {}): Promise<number> {
     refuseUnknownOptions(others, filter);
-    // JSON omits such a label, and the remaining ones would match more jobs.
+    // JSON would omit a label whose value is undefined, and the remaining labels would match more jobs.
     const [unset] = Object.entries<unknown>(filter.labels ?? {}).find(([, value]) => typeof value !== 'string') ?? [];
     if (unset !== undefined) throw new TypeError(`the value of the label ${unset} must be a string`);
     const request = { body: filter, repeat: 'always', waitsMs: CANCEL_ALL_MS, signal } as const;
@@ -237,13 +250,13 @@ export class JobsClient {
     return this.#calls.call('GET /v1/jobs/:id/explain', { params: { id }, signal });
   }
 
-  /** One page of the output files of a job. */
+  /** Returns one page of the output files of a job. */
   outputs(id: string, query: OutputQuery = {}, { signal, ...others }: CallOptions = {}): Promise<OutputsView> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/jobs/:id/outputs', { params: { id }, query, signal });
   }
 
-  /** All output files of a job, each folder before its contents. */
+  /** Yields all output files of a job, each folder before its contents. */
   async *allOutputs(
     id: string,
     { attempt, ...filter }: OutputQuery = {},
@@ -262,7 +275,10 @@ export class JobsClient {
     } while (cursor !== null);
   }
 
-  /** The content of one output file. UnreachableError when the connection breaks. */
+  /**
+   * Downloads one output file, and returns its bytes as they arrive.
+   * @throws UnreachableError if the connection breaks
+   */
   output(
     id: string,
     path: string,
@@ -279,8 +295,8 @@ export class JobsClient {
   }
 
   /**
-   * Starts a command in a running job. It ends with the job, and when the connection is closed. Needs a runtime with
-   * WebSocket: a browser, Node 22, or Node 20 with `--experimental-websocket`.
+   * Starts a command in a running job. The command ends with the job, or when the connection is closed. This needs a
+   * runtime with WebSocket: a browser, Node 22, or Node 20 with `--experimental-websocket`.
    */
   exec(id: string, options: ExecOptions): Promise<ExecSession> {
     const { command: _command, terminal: _terminal, role: _role, ...others } = options;
@@ -289,8 +305,9 @@ export class JobsClient {
   }
 
   /**
-   * Opens a TCP connection to a port on the loopback interface of a running job. Needs the rights and the runtime of
-   * `exec`. ApiError `wrongState` when the job has not started, or nothing listens on the port.
+   * Opens a TCP connection to a port on the loopback interface of a running job. This needs the same rights and runtime
+   * as `exec`.
+   * @throws ApiError `wrongState` if the job has not started, or nothing listens on the port
    */
   connect(id: string, options: ConnectOptions): Promise<JobConnection> {
     const { port: _port, ...others } = options;
@@ -298,7 +315,7 @@ export class JobsClient {
     return connectToJob(this.#calls.transport, id, options);
   }
 
-  /** The output: each byte once, in order within its stream, over as many connections as needed. */
+  /** Yields the log of a job: each byte once, in order within its stream, over as many connections as needed. */
   logs(id: string, options: LogOptions = {}): AsyncGenerator<LogChunk, void> {
     const { stream: _stream, tail: _tail, fromAttempt: _fromAttempt, onFinal: _onFinal, ...others } = options;
     refuseUnknownOptions(others);
@@ -311,7 +328,7 @@ export class JobsClient {
     return followLogs({ transport, job, reconnectMs, silentMs: this.#silentMs }, id, options);
   }
 
-  /** Lines of the output by their numbers. A negative `from` counts from the end. */
+  /** Returns lines of the log by their numbers. A negative `from` counts from the end. */
   logLines(
     id: string,
     query: QueryOf<'GET /v1/jobs/:id/logs/lines'> = {},
@@ -321,7 +338,7 @@ export class JobsClient {
     return this.#calls.call('GET /v1/jobs/:id/logs/lines', { params: { id }, query, signal });
   }
 
-  /** The number of lines, the sections and the first error of the output. */
+  /** Returns the number of lines, the sections and the first error of the log. */
   logOutline(
     id: string,
     query: QueryOf<'GET /v1/jobs/:id/logs/outline'> = {},
@@ -331,7 +348,7 @@ export class JobsClient {
     return this.#calls.call('GET /v1/jobs/:id/logs/outline', { params: { id }, query, signal });
   }
 
-  /** The numbers of the lines that contain a text. Searches until it has `limit` lines or the log ends. */
+  /** Returns the numbers of the lines that contain a text. It searches until it has `limit` lines or the log ends. */
   async searchLog(
     id: string,
     query: QueryOf<'GET /v1/jobs/:id/logs/search'>,
@@ -359,6 +376,7 @@ async function* toLines(specs: readonly BatchJobSpec[] | AsyncIterable<BatchJobS
   for await (const spec of specs) yield JSON.stringify(spec);
 }
 
+/** Collects UTF-8 as text, up to a number of bytes. */
 class BoundedText {
   readonly #decoder = new TextDecoder();
   readonly #maxBytes: number;
@@ -369,7 +387,7 @@ class BoundedText {
     this.#maxBytes = maxBytes;
   }
 
-  /** @throws RangeError */
+  /** @throws RangeError if the text exceeds its limit */
   add(data: Uint8Array): void {
     this.#bytes += data.length;
     if (this.#bytes > this.#maxBytes) {

@@ -10,14 +10,14 @@ interface RoleRequest {
   readonly id: string;
   /** `voter` promotes a learner, `learner` demotes a voter permanently, `automatic` lets the leader decide again. */
   readonly role: 'voter' | 'learner' | 'automatic';
-  /** Even when no majority of the voters would be alive. */
+  /** Makes the change even if no majority of the voters would be alive. */
   readonly force?: boolean;
 }
 
 /** A node may wait this long for a change of the membership before it answers. */
 const MEMBERSHIP_MS = 40_000;
 
-/** The cluster: its members, who votes and who leads. */
+/** Manages the cluster: its members, who votes and who leads. */
 export class ClusterClient {
   readonly #calls: Calls;
 
@@ -25,32 +25,34 @@ export class ClusterClient {
     this.#calls = calls;
   }
 
-  /** `stale` answers even when there is no leader. */
+  /**
+   * Returns the members, leader and warnings of the cluster. With `stale`, a node answers even if there is no leader.
+   */
   get({ consistency, signal, ...others }: ReadOptions = {}): Promise<ClusterView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/cluster', { query: { consistency }, signal });
   }
 
-  /** The number of jobs by state, and totals since the cluster was created. */
+  /** Returns the number of jobs by state, and totals since the cluster was created. */
   stats({ consistency, signal, ...others }: ReadOptions = {}): Promise<StatsView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/stats', { query: { consistency }, signal });
   }
 
-  /** Resolves once the member has the role. */
+  /** Changes the role of a member, and resolves once the member has it. */
   setRole(request: RoleRequest, { signal, ...others }: CallOptions = {}): Promise<ClusterView> {
     refuseUnknownOptions(others, request);
     const options = { repeat: 'always', waitsMs: MEMBERSHIP_MS, signal } as const;
     return this.#calls.call('POST /v1/cluster/members', { body: request, ...options }) as Promise<ClusterView>;
   }
 
-  /** A join token for one machine, with the command to run there. `ttl` is a duration; an hour when left out. */
+  /** Creates a join token for one machine, with the command to run there. `ttl` is a duration, by default one hour. */
   invite(request: { readonly ttl?: string } = {}, { signal, ...others }: CallOptions = {}): Promise<InvitationView> {
     refuseUnknownOptions(others, request);
     return this.#calls.call('POST /v1/cluster/members', { body: request, signal }) as Promise<InvitationView>;
   }
 
-  /** Removes a member permanently. `force`: even when no majority of the voters would be alive. */
+  /** Removes a member permanently. With `force`, it does so even if no majority of the voters would be alive. */
   remove(
     id: string,
     { force = false, signal, ...others }: CallOptions & { readonly force?: boolean } = {},
@@ -65,7 +67,7 @@ export class ClusterClient {
     });
   }
 
-  /** Resolves once the member leads. */
+  /** Transfers leadership to a voter, and resolves once that member leads. */
   transferLeadership(to: string, { signal, ...others }: CallOptions = {}): Promise<ClusterView> {
     refuseUnknownOptions(others);
     const options = { repeat: 'always', waitsMs: MEMBERSHIP_MS, signal } as const;
@@ -85,8 +87,8 @@ export class ClusterClient {
   }
 
   /**
-   * @param settings omitted fields are unchanged. `replaceDeadAfter` is a duration, `automatic` or `never`; `upgradeAfter` a
-   *   duration or `never`
+   * Changes settings of the cluster. Omitted fields are unchanged.
+   * @param settings `replaceDeadAfter` is a duration, `automatic` or `never`; `upgradeAfter` is a duration or `never`
    */
   set(
     settings: {
@@ -104,15 +106,18 @@ export class ClusterClient {
   }
 
   /**
-   * A consistent backup of the replicated state. The caller must verify it. UnreachableError when the connection
-   * breaks.
+   * Downloads a consistent backup of the replicated state. The caller must verify it.
+   * @throws UnreachableError if the connection breaks
    */
   backup({ signal, ...others }: CallOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
     refuseUnknownOptions(others);
     return this.#calls.bytes('GET /v1/cluster/backup', { signal });
   }
 
-  /** Many blobs for a complete backup, in the format of `POST /v1/cluster/backup/blobs`. The caller must verify them. */
+  /**
+   * Downloads many blobs for a full backup, in the format of `POST /v1/cluster/backup/blobs`. The caller must verify
+   * them.
+   */
   backupBlobs(
     blobs: BodyOf<'POST /v1/cluster/backup/blobs'>['blobs'],
     { signal, ...others }: CallOptions = {},
@@ -127,7 +132,7 @@ interface RunnerFilter {
   readonly id?: string;
 }
 
-/** Runners: the machines that run jobs. */
+/** Manages runners, the machines that run jobs. */
 export class RunnersClient {
   readonly #calls: Calls;
 
@@ -143,7 +148,7 @@ export class RunnersClient {
     return (await this.#calls.call('GET /v1/runners', { query: { pool, id, consistency }, signal })).items;
   }
 
-  /** One page, by id. Nodes before version 0.3 have only `list`. */
+  /** Returns one page of runners, sorted by id. With nodes before version 0.3, use `list` instead. */
   page(
     query: PageQuery & RunnerFilter = {},
     { consistency, signal, ...others }: ReadOptions = {},
@@ -168,7 +173,7 @@ export class RunnersClient {
 /** All settings of a pool. Omitted fields get their defaults. */
 export type PoolRequest = BodyOf<'PUT /v1/pools/:name'>;
 
-/** Pools, whose machines the cluster starts when jobs wait and removes when they are idle. */
+/** Manages pools, whose machines the cluster starts when jobs wait and removes when they are idle. */
 export class PoolsClient {
   readonly #calls: Calls;
 
@@ -176,18 +181,19 @@ export class PoolsClient {
     this.#calls = calls;
   }
 
-  /** One page, by name. */
+  /** Returns one page of pools, sorted by name. */
   list(query: PageQuery = {}, { consistency, signal, ...others }: ReadOptions = {}): Promise<Page<PoolView>> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/pools', { query: { consistency, ...query }, signal });
   }
 
+  /** Returns a pool with its settings, its problem and its machine hours. */
   get(name: string, { consistency, signal, ...others }: ReadOptions = {}): Promise<PoolView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/pools/:name', { params: { name }, query: { consistency }, signal });
   }
 
-  /** One page, by name. */
+  /** Returns one page of the machines of a pool, sorted by name. */
   machines(
     name: string,
     query: PageQuery = {},
@@ -207,24 +213,31 @@ export class PoolsClient {
     return this.#calls.call('PUT /v1/pools/:name', { params: { name }, body, signal });
   }
 
-  /** Changes nothing. It rejects with the engine's message unless that would accept a machine. */
+  /**
+   * Asks the engine whether it would accept a machine with these settings. Nothing is changed or started.
+   * @throws ApiError with the engine's message if it would not
+   */
   check(name: string, body: PoolRequest, { signal, ...others }: CallOptions = {}): Promise<PoolCheck> {
     refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/pools/:name/check', { params: { name }, body, repeat: 'always', signal });
   }
 
+  /** Pauses a pool, so that it starts no machines. */
   pause(name: string, { signal, ...others }: CallOptions = {}): Promise<PoolView> {
     refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/pools/:name/pause', { params: { name }, repeat: 'always', signal });
   }
 
-  /** Also ends the wait after a problem. */
+  /** Lets a pool start machines again after a pause, or at once after a problem. */
   resume(name: string, { signal, ...others }: CallOptions = {}): Promise<PoolView> {
     refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/pools/:name/resume', { params: { name }, repeat: 'always', signal });
   }
 
-  /** The pool stays until its machines are gone. With `force` they are forgotten at once, and not stopped. */
+  /**
+   * Deletes a pool, which stays until its machines are gone. With `force`, the machines are forgotten at once without
+   * being stopped.
+   */
   delete(name: string, { force, signal, ...others }: CallOptions & { readonly force?: boolean } = {}): Promise<void> {
     refuseUnknownOptions(others);
     return this.#calls.call('DELETE /v1/pools/:name', { params: { name }, query: { force }, signal });

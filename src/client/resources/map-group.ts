@@ -20,7 +20,7 @@ export interface KeyedGroup {
 
 /** The group of an earlier start of the program, which was cancelled and therefore accepts no more jobs. */
 export interface InterruptedGroup extends KeyedGroup {
-  /** Its jobs that have ended by themselves, by their ids. */
+  /** The jobs of the group that ended without being cancelled, by their ids. */
   readonly results: ReadonlyMap<string, EndedJob>;
 }
 
@@ -47,7 +47,8 @@ export async function openMapGroup(
     const results = new Map<string, EndedJob>();
     for await (const job of endedJobsOf(jobs, group.id, call)) if (job.state !== 'cancelled') results.set(job.id, job);
     interrupted.push({ group, key, results });
-    // A key made from the caller's would outlive that key, and return old results to the run of another day.
+    // The next key derives from the group. One derived from the caller's key would outlive that key, and return old
+    // results to a run on another day.
     key = `${group.id}.next`;
   }
 }
@@ -72,7 +73,9 @@ export async function* endedJobsOf(jobs: JobsClient, group: string, call: CallOp
   }
 }
 
-/** A group that `failFast` has cancelled is complete. */
+/**
+ * Returns whether a group was cancelled before its map was complete. A cancellation by `failFast` completes the map.
+ */
 function wasInterrupted({ cancelledBy, failFast, counts }: GroupView): boolean {
   const hasFailed = counts.failed + counts.timedOut + counts.lost + counts.expired > 0;
   return cancelledBy !== null && !(failFast && hasFailed);

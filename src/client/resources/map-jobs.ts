@@ -19,16 +19,16 @@ import { NO_JOB } from './submit-batch.ts';
 
 export interface MapOptions extends Omit<BodyOf<'POST /v1/groups'>, 'lease'>, Partial<MappingOptions> {
   /**
-   * The jobs are cancelled when the program has been dead or blocked for this long, such as `30s`. Null: never. Default:
-   * `5m` if the cluster has leases, but null with an `idempotencyKey`.
+   * The jobs are cancelled when the program has been dead or blocked for this long, such as `30s`. With null, they
+   * never are. Default: `5m` if the cluster supports leases, but null if there is an `idempotencyKey`.
    */
   readonly lease?: string | null | undefined;
   /**
-   * Identifies the whole run: a program that starts again with the same key, items and specs within a day continues
+   * Identifies the whole run. A program that starts again within a day with the same key, items and specs continues
    * where it was. Only the items whose jobs were cancelled with the loop run again.
    */
   readonly idempotencyKey?: string;
-  /** Cancels all jobs that are not final. */
+  /** Cancels all jobs that are not final when it aborts. */
   readonly signal?: AbortSignal;
 }
 
@@ -44,9 +44,9 @@ export interface MapDependencies extends MapGroupDependencies {
   readonly retryForMs: number;
 }
 
-/** Jobs of one request. */
+/** The maximum number of jobs in one request. */
 const CHUNK_JOBS = 500;
-/** The most lines under one key of a batch: LIMITS.batchJobs. */
+/** The maximum number of lines under one idempotency key of a batch. It equals `LIMITS.batchJobs`. */
 const KEY_LINES = 1_000_000;
 const DEFAULT_AHEAD = 1000;
 
@@ -66,7 +66,10 @@ const OPTION_NAMES: Readonly<Record<keyof MapOptions, true>> = {
   signal: true,
 };
 
-/** Removes the options that are meant for other methods. @throws TypeError for an unknown one */
+/**
+ * Returns the options without those that are meant for other methods.
+ * @throws TypeError for an unknown option
+ */
 export function ownMapOptions(options: MapOptions): MapOptions {
   const entries = Object.entries(options);
   const own = Object.fromEntries(entries.filter(([name]) => Object.hasOwn(OPTION_NAMES, name)));
@@ -74,7 +77,7 @@ export function ownMapOptions(options: MapOptions): MapOptions {
   return own;
 }
 
-/** See `GroupsClient.map`. */
+/** Implements `GroupsClient.map`. */
 export async function* mapJobs<Item>(
   dependencies: MapDependencies,
   items: Items<Item>,
@@ -108,8 +111,8 @@ export async function* mapJobs<Item>(
   } finally {
     mapping.stop();
     stop.abort();
-    // A caller that leaves early needs no further results. When no node is reachable, the first error is the one to
-    // throw.
+    // A caller that leaves early needs no further results. A failure to cancel is ignored, so that it does not replace
+    // the error that ended the loop.
     if (!done) await groups.cancel(group.id).catch(() => undefined);
   }
 }
@@ -153,8 +156,8 @@ class MapRun<Item> {
       if (open.size === 0) continue;
       const texts = lines.map((line) => (open.has(line) ? line.line : NO_JOB));
       const answers = await this.#submitChunk(texts, first.index, key);
-      for (const [at, answer] of answers.entries()) {
-        const line = lines[at];
+      for (const [position, answer] of answers.entries()) {
+        const line = lines[position];
         if (line === undefined || !open.has(line)) continue;
         if ('id' in answer) this.#mapping.submitted(answer.id, line);
         else this.#refused(answer.error);
@@ -199,8 +202,8 @@ class MapRun<Item> {
     for (const { group, key, results } of this.#options.interrupted) {
       if (results.size === 0 || open.size === 0) continue;
       const texts = lines.map((line) => (open.has(line) ? inGroup(line.line, group.id) : NO_JOB));
-      for (const [at, answer] of (await this.#submitChunk(texts, first, key)).entries()) {
-        const line = lines[at];
+      for (const [position, answer] of (await this.#submitChunk(texts, first, key)).entries()) {
+        const line = lines[position];
         if (line === undefined || !open.has(line)) continue;
         if ('error' in answer && !['groupClosed', 'leaseExpired'].includes(answer.error.code))
           throw new ApiError(answer.error, '/v1/jobs/batch');
@@ -214,7 +217,10 @@ class MapRun<Item> {
     return open;
   }
 
-  /** A line is accepted once under its key and number, so all of them may be sent again because of one. */
+  /**
+   * Submits lines, and sends all of them again while any has a temporary error. That is safe, because a line is
+   * accepted only once under its key and number.
+   */
   async #submitChunk(lines: readonly string[], first: number, key: string): Promise<readonly BatchLine[]> {
     const { signal } = this.#options;
     const part = { idempotencyKey: `${key}.${Math.floor(first / KEY_LINES)}`, from: (first % KEY_LINES) + 1, signal };
@@ -233,7 +239,10 @@ class MapRun<Item> {
     }
   }
 
-  /** @throws ApiError unless the refusal is expected: with `failFast` the first failed job closes the group */
+  /**
+   * Handles a refused line. A refusal is expected only with `failFast`, where the first failed job closes the group.
+   * @throws ApiError for any other refusal
+   */
   #refused(problem: ApiError['problem']): void {
     if (problem.code !== 'groupClosed' || !this.#options.group.failFast) throw new ApiError(problem, '/v1/jobs/batch');
     this.#mapping.endItems();
@@ -244,7 +253,7 @@ function inGroup(line: string, group: string): string {
   return JSON.stringify({ ...(JSON.parse(line) as JobSpec), group });
 }
 
-/** Status 0: it is unknown whether the job was accepted. */
+/** Returns whether a line should be sent again. Status 0 means that it is unknown whether the job was accepted. */
 function isRetryable(answer: BatchLine): boolean {
   return 'error' in answer && [0, 429, 502, 503, 504].includes(answer.error.status);
 }

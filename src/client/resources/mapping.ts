@@ -2,12 +2,12 @@ import type { JobView } from '../../api/views/views.ts';
 import { Condition } from '../../async/wait.ts';
 import type { FinalState } from '../../jobs/job.ts';
 
-/** How a job ended. `JobsClient.get` returns the rest. */
+/** How a job ended. `JobsClient.get` returns everything else about it. */
 export interface EndedJob extends Pick<JobView, 'id' | 'exitCode' | 'signal' | 'reason'> {
   readonly state: FinalState;
-  /** How many attempts it had. */
+  /** The number of attempts that the job had. */
   readonly attempt: number;
-  /** Where the last one ran; null: there was none. */
+  /** The runner of the last attempt, or null if there was no attempt. */
   readonly runner: string | null;
 }
 
@@ -20,26 +20,32 @@ export interface MappedJob<Item> {
 }
 
 export interface MappingOptions {
-  /** The most items that are read before their results are taken: 1000 when left out. */
+  /** The maximum number of items that have been read but whose results have not been consumed. Default: 1000. */
   readonly ahead: number;
-  /** `finished`, the default: each result as soon as it is known. `items`: in the order of the items. */
+  /**
+   * The order of the results. `finished`, the default, yields each as soon as it is known. `items` keeps the items'
+   * order.
+   */
   readonly order: 'finished' | 'items';
 }
 
+/** An item with its position, and the spec of its job as a line of a batch. */
 export interface Line<Item> {
   readonly item: Item;
   readonly index: number;
   readonly line: string;
 }
 
-/** The state of a map, shared by what reads items, submits jobs, receives their ends and takes results. */
+/**
+ * The state of a map. It is shared by the tasks that read items, submit jobs, receive their ends and consume results.
+ */
 export class Mapping<Item> {
   readonly #options: MappingOptions;
   #unsent: Line<Item>[] = [];
   readonly #running = new Map<string, Line<Item>>();
   /** Jobs whose end was received before the answer to their submission. */
   readonly #endedEarly = new Map<string, EndedJob>();
-  /** By the index of the item. */
+  /** The results that were not consumed yet, by the index of their item. */
   readonly #results = new Map<number, MappedJob<Item>>();
   #pending = 0;
   #yielded = 0;
@@ -55,7 +61,7 @@ export class Mapping<Item> {
     return this.#state !== 'reading';
   }
 
-  /** Resolves once another item may be read. */
+  /** Queues a line for submission, and resolves once another item may be read. */
   async add(line: Line<Item>): Promise<void> {
     this.#unsent.push(line);
     this.#pending += 1;
@@ -68,7 +74,10 @@ export class Mapping<Item> {
     this.#changed.notify();
   }
 
-  /** The lines that are ready, at most `most(index of the first)`; none when there will be no more. */
+  /**
+   * Waits for lines that are ready to be submitted, and removes them. Returns none if there will be no more.
+   * @param most returns the maximum number of lines, given the index of the first
+   */
   async takeLines(most: (first: number) => number): Promise<readonly Line<Item>[]> {
     while (this.#unsent.length === 0 && this.#state === 'reading') await this.#changed.next();
     const [first] = this.#unsent;
@@ -87,7 +96,9 @@ export class Mapping<Item> {
     this.#changed.notify();
   }
 
-  /** Ignores a job that was already reported, or that another client put into the group. */
+  /**
+   * Records the end of a job. A job that was already reported, or that another client put into the group, is ignored.
+   */
   ended(job: EndedJob): void {
     const line = this.#running.get(job.id);
     if (line === undefined) {
@@ -109,7 +120,10 @@ export class Mapping<Item> {
     this.#changed.notify();
   }
 
-  /** @throws the first error of any of the others */
+  /**
+   * Yields the results until all jobs have ended.
+   * @throws the first error that was passed to `fail`
+   */
   async *results(): AsyncGenerator<MappedJob<Item>, void> {
     for (;;) {
       if (this.#failure !== null) throw this.#failure.error;

@@ -7,10 +7,13 @@ export type NameQuery = Omit<QueryOf<'GET /v1/names'>, 'cursor' | 'consistency'>
 export type NameSearch = Omit<QueryOf<'GET /v1/names/find'>, 'consistency'>;
 export type NameRequest = BodyOf<'POST /v1/names'>;
 
-/** The cluster reads all folders of a tree first, which may be many. */
+/** How long a node may take to set a name. It first reads all folders of the tree, which may be many. */
 const CHECK_MS = 10 * 60_000;
 
-/** Names for content: blobs and trees are not evicted while they have one. The `project` is `default` when left out. */
+/**
+ * Manages names for content. Blobs and trees are not evicted while they have a name. The `project` is `default` when it
+ * is left out.
+ */
 export class NamesClient {
   readonly #calls: Calls;
 
@@ -18,7 +21,7 @@ export class NamesClient {
     this.#calls = calls;
   }
 
-  /** All names of one space and project, in their order. */
+  /** Yields all names of one space and project, sorted by name. */
   async *list(
     query: NameQuery,
     { consistency, signal, ...others }: ReadOptions = {},
@@ -35,18 +38,25 @@ export class NamesClient {
     } while (rest !== null);
   }
 
-  /** Finds the exact name, or else the newest one with the first fallback prefix that matches. ApiError `notFound`. */
+  /**
+   * Finds the exact name, or else the newest one with the first fallback prefix that matches.
+   * @throws ApiError `notFound` if nothing matches
+   */
   find(search: NameSearch, { consistency, signal, ...others }: ReadOptions = {}): Promise<ContentNameView> {
     refuseUnknownOptions(others, search);
     return this.#calls.call('GET /v1/names/find', { query: { consistency, ...search }, signal });
   }
 
-  /** Replaces the name if it exists. ApiError `notFound` while the cluster lacks blobs of it. */
+  /**
+   * Creates a name, or replaces the existing one.
+   * @throws ApiError `notFound` if the cluster lacks some of its blobs
+   */
   set(request: NameRequest, { signal, ...others }: CallOptions = {}): Promise<ContentNameView> {
     refuseUnknownOptions(others, request);
     return this.#calls.call('POST /v1/names', { body: request, repeat: 'always', waitsMs: CHECK_MS, signal });
   }
 
+  /** Deletes a name. Its blobs are evicted when space is needed. */
   async delete(name: QueryOf<'DELETE /v1/names'>, { signal, ...others }: CallOptions = {}): Promise<void> {
     refuseUnknownOptions(others, name);
     await this.#calls.call('DELETE /v1/names', { query: name, signal });

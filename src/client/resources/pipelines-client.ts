@@ -35,25 +35,31 @@ export class PipelinesClient {
     return this.#calls.call('POST /v1/pipelines', { body: request, idempotencyKey, signal });
   }
 
-  /** One page, newest first. */
+  /** Returns one page of pipelines, newest first. */
   list(query: PipelineQuery = {}, { signal, ...others }: CallOptions = {}): Promise<Page<PipelineView>> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/pipelines', { query, signal });
   }
 
-  /** @throws ApiError with the status 404, also for a pipeline of version 0.2 that was not resumed yet */
+  /**
+   * Returns a pipeline.
+   * @throws ApiError with the status 404 if there is none, or if it is from version 0.2 and was not resumed yet
+   */
   get(id: string, { signal, ...others }: CallOptions = {}): Promise<PipelineView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/pipelines/:id', { params: { id }, signal });
   }
 
-  /** All stages and one page of the jobs, also of those that have not started. */
+  /** Returns all stages and one page of the jobs, including jobs that have not started. */
   jobs(id: string, query: PageQuery = {}, { signal, ...others }: CallOptions = {}): Promise<PipelineJobsView> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/pipelines/:id/jobs', { params: { id }, query, signal });
   }
 
-  /** The script and variables of a job as its author wrote them. @param job its id in the cluster */
+  /**
+   * Returns the script and variables of a job as its author wrote them.
+   * @param job the id of the job in the cluster
+   */
   jobDefinition(id: string, job: string, { signal, ...others }: CallOptions = {}): Promise<JobDefinitionView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/pipelines/:id/jobs/:job', { params: { id, job }, signal });
@@ -79,7 +85,10 @@ export class PipelinesClient {
     return this.#calls.call('POST /v1/pipelines/:id/retry', { params: { id }, body, signal });
   }
 
-  /** Continues it with the rights of the caller. One that has ended stays as it is, unless `reopen` is set. */
+  /**
+   * Continues a pipeline with the rights of the caller. A pipeline that has ended stays as it is, unless `reopen` is
+   * set.
+   */
   resume(
     id: string,
     body: BodyOf<'POST /v1/pipelines/:id/resume'> = {},
@@ -89,24 +98,27 @@ export class PipelinesClient {
     return this.#calls.call('POST /v1/pipelines/:id/resume', { params: { id }, body, repeat: 'always', signal });
   }
 
-  /** Its status is `canceled` at once; `groups.wait(id)` resolves when its jobs have stopped. */
+  /**
+   * Cancels a pipeline. Its status is `canceled` at once, and `groups.wait(id)` resolves when its jobs have stopped.
+   */
   cancel(id: string, { signal, ...others }: CallOptions = {}): Promise<PipelineView> {
     refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/pipelines/:id/cancel', { params: { id }, repeat: 'always', signal });
   }
 
-  /** What all pipelines of a project get. A project without settings has empty ones. */
+  /** Returns the settings that apply to all pipelines of a project. They are empty if the project has none. */
   settings({ project, signal, ...others }: CallOptions & InProject = {}): Promise<PipelineSettingsView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/pipeline-settings', { query: { project }, signal });
   }
 
-  /** What is left out stays. */
+  /** Changes the pipeline settings of a project. Omitted fields are unchanged. */
   changeSettings(body: PipelineSettingsChange, { signal, ...others }: CallOptions = {}): Promise<PipelineSettingsView> {
     refuseUnknownOptions(others, body);
     return this.#calls.call('PATCH /v1/pipeline-settings', { body, signal });
   }
 
+  /** Deletes the pipeline settings of a project. */
   deleteSettings({ project, signal, ...others }: CallOptions & InProject = {}): Promise<void> {
     refuseUnknownOptions(others);
     return this.#calls.call('DELETE /v1/pipeline-settings', { query: { project }, repeat: 'always', signal });

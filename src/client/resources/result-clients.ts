@@ -20,7 +20,9 @@ export interface TestHistoryPage extends Page<PastTestCaseView> {
   readonly missingRuns?: readonly string[] | undefined;
 }
 
-/** The records of test runs, with their cases and reports. They need level 3 of the cluster. */
+/**
+ * Reads and writes the records of test runs, with their cases and reports. The cluster must be at level 3 or higher.
+ */
 export class TestRunsClient {
   readonly #calls: Calls;
 
@@ -28,7 +30,7 @@ export class TestRunsClient {
     this.#calls = calls;
   }
 
-  /** One page, newest first. */
+  /** Returns one page of test runs, newest first. */
   list(query: TestRunQuery = {}, { signal, ...others }: CallOptions = {}): Promise<Page<TestRunView>> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/test-runs', { query, signal });
@@ -39,37 +41,46 @@ export class TestRunsClient {
     return this.#calls.call('GET /v1/test-runs/:id', { params: { id }, query: { consistency }, signal });
   }
 
-  /** One page, failed cases first. Only a `nextCursor` of null means that no more follow. */
+  /** Returns one page of the cases of a run, failed ones first. More may follow unless `nextCursor` is null. */
   cases(id: string, query: TestCaseQuery = {}, { signal, ...others }: CallOptions = {}): Promise<Page<TestCaseView>> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/test-runs/:id/cases', { params: { id }, query, signal });
   }
 
-  /** One page of the results of a case in the runs of a suite, newest first. */
+  /** Returns one page of the results of a case in the runs of a suite, newest first. */
   history(query: TestHistoryQuery, { signal, ...others }: CallOptions = {}): Promise<TestHistoryPage> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/test-runs/history', { query, signal });
   }
 
-  /** @param path one of the `reports` of the run, or that of an attachment */
+  /**
+   * Downloads a file of a test run.
+   * @param path one of the `reports` of the run, or the path of an attachment
+   */
   file(id: string, path: string, { signal, ...others }: CallOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
     refuseUnknownOptions(others);
     return this.#calls.bytes('GET /v1/test-runs/:id/files/*', { params: { id, '*': path }, signal });
   }
 
-  /** Cancels its workers too. ApiError `alreadyFinal` if it has ended in another way. */
+  /**
+   * Cancels a test run and its workers.
+   * @throws ApiError `alreadyFinal` if the run has ended in another way
+   */
   cancel(id: string, { signal, ...others }: CallOptions = {}): Promise<TestRunView> {
     refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/test-runs/:id/cancel', { params: { id }, repeat: 'always', signal });
   }
 
-  /** Returns the existing run if the project has one with this `key`. */
+  /** Creates the record of a test run, or returns the existing one if the project has a run with this `key`. */
   create(body: TestRunRequest, { signal, ...others }: CallOptions = {}): Promise<TestRunView> {
     refuseUnknownOptions(others, body);
     return this.#calls.call('POST /v1/test-runs', { body, repeat: 'always', signal });
   }
 
-  /** @param sequence higher than in the previous update */
+  /**
+   * Records the progress of a test run.
+   * @param sequence a number that is higher than in the previous update
+   */
   update(
     id: string,
     sequence: number,
@@ -81,7 +92,7 @@ export class TestRunsClient {
   }
 }
 
-/** Builds, as reported by the tools that run them. Their actions are the jobs with the label `invocation`. */
+/** Reads builds, as reported by the tools that run them. Their actions are the jobs with the label `invocation`. */
 export class InvocationsClient {
   readonly #calls: Calls;
 
@@ -89,7 +100,7 @@ export class InvocationsClient {
     this.#calls = calls;
   }
 
-  /** One page, newest first. */
+  /** Returns one page of builds, newest first. */
   list(
     query: QueryOf<'GET /v1/invocations'> = {},
     { signal, ...others }: CallOptions = {},
@@ -103,7 +114,10 @@ export class InvocationsClient {
     return this.#calls.call('GET /v1/invocations/:id', { params: { id }, query: { project }, signal });
   }
 
-  /** The events so far, in the format of Bazel's binary event file. UnreachableError when the connection breaks. */
+  /**
+   * Downloads the events of a build so far, in the format of Bazel's binary event file.
+   * @throws UnreachableError if the connection breaks
+   */
   events(
     id: string,
     { project, signal, ...others }: CallOptions & InProject = {},

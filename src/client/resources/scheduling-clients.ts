@@ -5,10 +5,10 @@ import { randomKey } from '../http/portable.ts';
 import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import type { SubmitOptions } from './jobs-client.ts';
 
-/** Omitted fields are unchanged; null lifts a limit. */
+/** A change of a project's settings. Omitted fields are unchanged, and null removes a limit. */
 export type ProjectRequest = BodyOf<'PUT /v1/projects/:name'>;
 
-/** Projects: how teams share the cluster, and how much of it each may use. */
+/** Manages the settings of projects, which decide how teams share the cluster and how much of it each may use. */
 export class ProjectsClient {
   readonly #calls: Calls;
 
@@ -16,37 +16,37 @@ export class ProjectsClient {
     this.#calls = calls;
   }
 
-  /** One page, by name: projects that have settings or jobs that are not final. */
+  /** Returns one page of the projects that have settings or jobs that are not final, sorted by name. */
   list(query: PageQuery = {}, { consistency, signal, ...others }: ReadOptions = {}): Promise<Page<ProjectView>> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/projects', { query: { consistency, ...query }, signal });
   }
 
-  /** A project for which nothing is set has the default settings. */
+  /** Returns the settings and the usage of a project. A project that was never configured has the default settings. */
   get(name: string, { signal, ...others }: CallOptions = {}): Promise<ProjectView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/projects/:name', { params: { name }, signal });
   }
 
-  /** Returns the changed project. */
+  /** Changes the settings of a project, and returns the changed project. */
   set(name: string, request: ProjectRequest, { signal, ...others }: CallOptions = {}): Promise<ProjectView> {
     refuseUnknownOptions(others, request);
     return this.#calls.call('PUT /v1/projects/:name', { params: { name }, body: request, signal });
   }
 
-  /** Deletes its settings; its jobs stay. */
+  /** Deletes the settings of a project. Its jobs are kept. */
   delete(name: string, { signal, ...others }: CallOptions = {}): Promise<ProjectView> {
     refuseUnknownOptions(others);
     return this.#calls.call('DELETE /v1/projects/:name', { params: { name }, repeat: 'always', signal });
   }
 }
 
-/** Omitted fields are unchanged. */
+/** A change of a queue's settings. Omitted fields are unchanged. */
 export type QueueRequest = BodyOf<'PUT /v1/queues/:name'>;
-/** Null lifts a limit. */
+/** A change of a queue's limits. Null removes a limit. */
 export type QueueLimitsRequest = NonNullable<QueueRequest['limits']>;
 
-/** Queues: how jobs of one kind share the cluster, and how much of it they may use. */
+/** Manages queues, which decide how jobs of one kind share the cluster and how much of it they may use. */
 export class QueuesClient {
   readonly #calls: Calls;
 
@@ -54,37 +54,37 @@ export class QueuesClient {
     this.#calls = calls;
   }
 
-  /** One page, by name: queues that have settings, or queued or running jobs. */
+  /** Returns one page of the queues that have settings, or queued or running jobs, sorted by name. */
   list(query: PageQuery = {}, { consistency, signal, ...others }: ReadOptions = {}): Promise<Page<QueueView>> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/queues', { query: { consistency, ...query }, signal });
   }
 
-  /** A queue that was never configured has the default settings. */
+  /** Returns the settings and the usage of a queue. A queue that was never configured has the default settings. */
   get(name: string, { signal, ...others }: CallOptions = {}): Promise<QueueView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/queues/:name', { params: { name }, signal });
   }
 
-  /** Returns the changed queue. */
+  /** Changes the settings of a queue, and returns the changed queue. */
   set(name: string, request: QueueRequest, { signal, ...others }: CallOptions = {}): Promise<QueueView> {
     refuseUnknownOptions(others, request);
     return this.#calls.call('PUT /v1/queues/:name', { params: { name }, body: request, signal });
   }
 
-  /** Restores the default settings; its jobs stay. */
+  /** Restores the default settings of a queue. Its jobs are kept. */
   reset(name: string, { signal, ...others }: CallOptions = {}): Promise<QueueView> {
     refuseUnknownOptions(others);
     return this.#calls.call('DELETE /v1/queues/:name', { params: { name }, repeat: 'always', signal });
   }
 }
 
-/** Omitted fields are unchanged. */
+/** A change of a schedule. Omitted fields are unchanged. */
 export type ScheduleChange = BodyOf<'PUT /v1/schedules/:name'>;
-/** The defaults are UTC, `skip`, an hour, and not paused. */
+/** A new schedule. By default, `timeZone` is UTC, `overlap` is `skip`, `catchUp` is one hour, and it is not paused. */
 export type ScheduleRequest = BodyOf<'POST /v1/schedules'>;
 
-/** Schedules: jobs that are submitted at the times of a cron expression. */
+/** Manages schedules, which submit a job at the times of a cron expression. */
 export class SchedulesClient {
   readonly #calls: Calls;
 
@@ -92,25 +92,28 @@ export class SchedulesClient {
     this.#calls = calls;
   }
 
-  /** Creating an equal schedule again changes nothing; a different one under the same name in its project is refused. */
+  /**
+   * Creates a schedule. Creating an equal schedule again changes nothing, but a different one with the same name in the
+   * same project is refused.
+   */
   create(request: ScheduleRequest, { signal, ...others }: CallOptions = {}): Promise<ScheduleView> {
     refuseUnknownOptions(others, request);
     return this.#calls.call('POST /v1/schedules', { body: request, repeat: 'always', signal });
   }
 
-  /** One page, by name. */
+  /** Returns one page of schedules, sorted by name. */
   list(query: PageQuery & InProject = {}, { signal, ...others }: CallOptions = {}): Promise<Page<ScheduleView>> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/schedules', { query, signal });
   }
 
-  /** Returns its next times and its last firings too. */
+  /** Returns a schedule with its next times and its last firings. */
   get(name: string, { project, signal, ...others }: CallOptions & InProject = {}): Promise<ScheduleView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/schedules/:name', { params: { name }, query: { project }, signal });
   }
 
-  /** Returns the changed schedule. */
+  /** Changes, pauses or resumes a schedule, and returns the changed schedule. */
   set(
     name: string,
     change: ScheduleChange,

@@ -1,14 +1,14 @@
 import { LIMITS } from '../../base/limits.ts';
 
 export interface WorkReports<Result> {
-  /** For warnings, such as `a batch`. */
+  /** The name of the work in warnings, such as `a batch`. */
   readonly name: string;
-  /** Describes a result that means that work was not done, and returns null for others. */
+  /** Returns a description if a result means that work was not done, and null otherwise. */
   readonly failureOf?: (result: Result) => string | null;
   readonly warn: (message: string) => void;
 }
 
-/** The work pauses when this many results wait for a reader. A whole batch fits. */
+/** The work pauses when this many results wait for a reader, which is enough for a whole batch. */
 const UNREAD_RESULTS_MAX = LIMITS.batchJobs;
 
 /**
@@ -29,7 +29,10 @@ export class StartedWork<Result> {
   #isAwaited = false;
   #advancing: Promise<void> | null = null;
 
-  /** @param work gets a signal on which it must stop waiting, because a generator cannot be ended during a step */
+  /**
+   * @param work creates the generator. It must stop waiting when `stop` aborts, because a generator cannot be ended
+   * during a step
+   */
   constructor(work: (stop: AbortSignal) => AsyncGenerator<Result, void>, reports: WorkReports<Result>) {
     const generator = work(this.#stop.signal);
     const end = generator.return.bind(generator);
@@ -51,7 +54,7 @@ export class StartedWork<Result> {
     });
   }
 
-  /** Returns `results` in a form that can also be awaited, which gives `results` once the work has ended. */
+  /** Returns `results` in a form that can also be awaited. Awaiting it gives `results` once the work has ended. */
   awaitable(): AsyncGenerator<Result, void> & PromiseLike<AsyncGenerator<Result, void>> {
     const then: PromiseLike<AsyncGenerator<Result, void>>['then'] = (resolve, reject) => {
       this.#isAwaited = true;
@@ -65,10 +68,14 @@ export class StartedWork<Result> {
     return Object.assign(this.results, { then });
   }
 
-  /** Resolves when the work has ended or a reader has arrived. @throws what the work throws */
+  /**
+   * Resolves when the work has ended or a reader has arrived.
+   * @throws whatever the work throws
+   */
   #finish(): Promise<void> {
     clearTimeout(this.#timer);
-    return (this.#advancing ??= this.#advance());
+    this.#advancing ??= this.#advance();
+    return this.#advancing;
   }
 
   async #advance(): Promise<void> {
@@ -100,7 +107,10 @@ export class StartedWork<Result> {
     if (this.#advancing !== null) this.#stop.abort();
   }
 
-  /** An error is not thrown as an unhandled rejection, because a reader may still arrive and handle it. */
+  /**
+   * Warns once about a problem, unless a reader arrives. An error becomes a warning and not an unhandled rejection,
+   * because a reader may still arrive and handle it.
+   */
   #warn(problem: string): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
@@ -109,6 +119,7 @@ export class StartedWork<Result> {
     };
     // A caller that awaits the work can begin to read only after its end.
     const readable = this.#isAwaited ? this.#finish() : Promise.resolve();
+    // An error of the work is ignored here, because it reaches the caller that awaits the work.
     void readable.catch(() => undefined).then(() => setTimeout(warnUnlessRead, 0));
   }
 }

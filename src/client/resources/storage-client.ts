@@ -2,7 +2,7 @@ import type { StorageView } from '../../api/views/storage-view.ts';
 import type { Calls, ReadOptions } from '../http/calls.ts';
 import { refuseUnknownOptions, withoutSharedOptions } from '../http/unknown-options.ts';
 
-/** The space for blobs, and the limits that fill up as the cluster ages. */
+/** Reports the use of the space for blobs, and of the limits that fill up as the cluster ages. */
 export class StorageClient {
   readonly #calls: Calls;
 
@@ -10,7 +10,10 @@ export class StorageClient {
     this.#calls = calls;
   }
 
-  /** What the projects of the token store, by kind, and how full the limits are. `project` includes those below it. */
+  /**
+   * Returns what the projects of the token store, by kind, and how full the limits are. A `project` in the query
+   * includes the projects below it.
+   */
   get(
     query: { readonly project?: string | undefined } = {},
     { consistency, signal, ...others }: ReadOptions = {},

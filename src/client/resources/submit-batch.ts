@@ -11,16 +11,18 @@ import { sleepBeforeRetry, type Transport } from '../http/transport.ts';
 
 export interface BatchOptions {
   /**
-   * Each line is accepted once under one key, however often it is sent. When left out, the client generates one, so
+   * Each line is accepted only once under one key, however often it is sent. By default the client generates a key, so
    * that it can continue after a lost connection.
    */
   readonly idempotencyKey?: string;
-  /** The number of the first line, for a batch that is submitted in parts under one key; 1 when left out. */
+  /** The number of the first line, for a batch that is submitted in parts under one key. Default: 1. */
   readonly from?: number;
   readonly signal?: AbortSignal;
 }
 
-/** Jobs of one request. The next request starts when it is answered, which keeps the jobs in order. */
+/**
+ * The maximum number of jobs in one request. Only one request is in progress at a time, which keeps the jobs in order.
+ */
 const REQUEST_JOBS = 8192;
 const REQUEST_CHARACTERS = 8 * 1024 * 1024;
 const ANSWER_LINE_CHARACTERS = 64 * 1024;
@@ -29,11 +31,11 @@ const ANSWER_LINE_CHARACTERS = 64 * 1024;
  * Submits lines of JSON, one job each, in requests of bounded size, and yields one answer for each in order. Lines are
  * sent as soon as no request is in progress, so the jobs of a slow source do not wait for more.
  *
- * Lines whose answers were lost with the connection are sent again, under the same key. When that does not help, the
- * rest of the request is answered with the code `outcomeUnknown`: it may have been accepted. A line is refused that
- * depends, by `ref`, on one that may not have been accepted.
- * @param stop ends it while it waits for the source
- * @throws ApiError when a node refuses a whole request; UnreachableError; or the signal's reason. Earlier answers stay
+ * Lines whose answers were lost with the connection are sent again under the same key. If that does not help, the
+ * remaining lines of the request are answered with the code `outcomeUnknown`, because they may have been accepted. A
+ * line that depends by `ref` on such a line is refused.
+ * @param stop ends the generator while it waits for the source
+ * @throws ApiError if a node refuses a whole request, UnreachableError, or the signal's reason; earlier answers stay
  * valid
  */
 export async function* submitLines(
@@ -64,7 +66,7 @@ interface BatchRequest {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Sent in place of a line that must not become a job, so that the others keep their numbers. A node refuses it. */
+/** A line that a node refuses. It replaces a line that must not become a job, so that the others keep their numbers. */
 export const NO_JOB = 'null';
 
 async function* submitNamed(
@@ -79,10 +81,10 @@ async function* submitNamed(
     if (answered > 0) prepared = prepared.map((line, i) => (i < answered ? line : names.prepareAgain(line)));
     return prepared.slice(answered).map((line) => (line.kind === 'send' ? line.text : NO_JOB));
   };
-  let at = 0;
+  let index = 0;
   for await (const answer of submitRequest(transport, request, { count: texts.length, linesAfter })) {
-    const line = prepared[at];
-    at += 1;
+    const line = prepared[index];
+    index += 1;
     if (line?.kind === 'send' && line.ref !== null) names.note(line.ref, answer);
     yield line?.kind === 'refused' ? { error: line.error } : answer;
   }
@@ -90,7 +92,7 @@ async function* submitNamed(
 
 /** How often the rest of a request is sent again without getting a further answer. */
 const STALLED_RETRIES_MAX = 3;
-/** These errors of a line are about its node, so another one may accept it. */
+/** The errors of a line that concern its node, so that another node may accept the line. */
 const NODE_FAILURES: readonly string[] = ['noLeader', 'timedOut', 'stopping'];
 
 async function* submitRequest(
@@ -185,8 +187,8 @@ class LineQueue {
   }
 
   /**
-   * All lines that are ready, at least one unless the source has ended.
-   * @throws what the source threw, after its lines
+   * Waits for a line, and then removes and returns all that are ready. Returns none once the source has ended.
+   * @throws whatever the source threw, once its earlier lines have been returned
    */
   async take(): Promise<readonly string[]> {
     while (this.#lines.length === 0 && this.#state === 'reading') await this.#changed.next();
@@ -206,6 +208,7 @@ class LineQueue {
     if (this.#state === 'stopped') return;
     this.#state = 'stopped';
     this.#changed.notify();
+    // Nobody reads from a stopped queue, so an error while closing its source has no receiver.
     this.#source.return?.().catch(() => undefined);
   }
 

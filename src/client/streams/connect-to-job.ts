@@ -10,17 +10,22 @@ export interface ConnectOptions extends CallOptions {
 
 /** A TCP connection to a port of a running job. A lost connection to a node is replaced without a loss of data. */
 export interface JobConnection {
-  /** What the job sends. It ends when the job closes its direction, and fails if data may be missing. */
+  /**
+   * The data that the job sends. The stream ends when the job closes its direction, and fails if data may be missing.
+   */
   readonly readable: ReadableStream<Uint8Array>;
-  /** What the job receives. Closing it closes only this direction. */
+  /** The data that the job receives. Closing the stream closes only this direction. */
   readonly writable: WritableStream<Uint8Array>;
   /** Resolves when both directions are closed, or when the job has closed its own and ended. Otherwise it rejects. */
   readonly closed: Promise<void>;
-  /** Resets the connection, as cancelling or aborting one of its streams does. Data on its way is lost. */
+  /** Resets the connection, as cancelling or aborting one of its streams does. Data in transit is lost. */
   close(): void;
 }
 
-/** @throws as the methods of the client; ApiError `wrongState` when the job has not started, or nothing listens */
+/**
+ * Implements `JobsClient.connect`.
+ * @throws the errors of the client, including ApiError `wrongState` if the job has not started or nothing listens
+ */
 export async function connectToJob(
   transport: Transport,
   id: string,
@@ -58,7 +63,10 @@ function inputOf(command: RemoteCommand): WritableStream<Uint8Array> {
   });
 }
 
-/** Before version 0.5, a node knows only one `type` of first message. */
+/**
+ * Rethrows an error, and explains it if it comes from a node before version 0.5, which knows only one `type` of first
+ * message.
+ */
 function explainOldNode(error: unknown): never {
   if (!(error instanceof ApiError) || error.problem.field !== 'type') throw error;
   const detail = 'the node is too old to connect to the port of a job: this needs version 0.5';

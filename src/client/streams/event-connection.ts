@@ -9,7 +9,7 @@ export interface EventSource {
   readonly transport: Transport;
   /** How long to try again while no node is reachable. */
   readonly reconnectMs: number;
-  /** A connection is replaced when nothing arrived for this long; a node sends something more often. */
+  /** A connection is replaced when nothing has arrived for this long. A node sends something more often than that. */
   readonly silentMs: number;
 }
 
@@ -17,26 +17,29 @@ export interface EventRequest {
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly accept: string;
-  /** Whether it waits for what happens next, and so also for a quorum. */
+  /** Whether the request waits for future events, and therefore also for a quorum. */
   readonly follow: boolean | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
-/** How many connections in a row may fail without anything new. */
+/** How many connections in a row may fail without delivering anything new. */
 export const CONNECTION_TRIES = 20;
-/** A connection that is cut after this time has not failed: proxies do that, and a stream may be quiet for hours. */
+/**
+ * A connection that is cut after this time does not count as failed: proxies cut connections, and a stream may be quiet
+ * for hours.
+ */
 const STABLE_MS = 1_000;
 
-/** The connection broke, or its node cannot continue; another may. */
+/** The connection broke, or its node cannot continue the stream. Another node may be able to. */
 export class LostConnection extends Error {
   override readonly name = 'LostConnection';
-  /** Whether it worked until it was cut. */
+  /** Whether the connection had been working for `STABLE_MS` when it was cut. */
   wasStable = false;
 }
 
 /**
- * The events of one connection.
- * @throws LostConnection when it ends, ApiError for an `error` event that is permanent
+ * Opens one connection, and yields its events.
+ * @throws LostConnection when the connection ends; ApiError for an `error` event that is permanent
  */
 export async function* readConnection(
   source: EventSource,
@@ -79,7 +82,10 @@ export async function* readConnection(
   }
 }
 
-/** @throws ProtocolError when the data of an event is not an object */
+/**
+ * Parses the data of an event.
+ * @throws ProtocolError if it is not a JSON object
+ */
 export function parseObject(text: string): object {
   try {
     const value: unknown = JSON.parse(text);

@@ -3,14 +3,14 @@ import { ProtocolError } from '../http/client-error.ts';
 
 /** One server-sent event. */
 export interface StreamEvent {
-  /** `message` when the server named none. */
+  /** The name of the event, or `message` if the server named none. */
   readonly event: string;
   readonly data: string;
   /** The last id that the server sent, with this event or an earlier one. */
   readonly id: string;
 }
 
-/** Characters of one event. No node sends larger ones. */
+/** The maximum length of one event. No node sends larger ones. */
 const EVENT_MAX_CHARACTERS = 16 * 1024 * 1024;
 
 /**

@@ -7,29 +7,38 @@ export type { ExecEnd, TerminalSize };
 export interface ExecOptions extends CallOptions {
   /** The program and its arguments. No shell interprets them. */
   readonly command: readonly string[];
-  /** A terminal for the command, with its type for the variable TERM. When left out, it gets three pipes. */
+  /** Gives the command a terminal, whose `type` is the value of the variable TERM. By default it gets three pipes. */
   readonly terminal?: TerminalSize & { readonly type?: string };
-  /** `job`: it does the work of the job, whose own command only waits for it. Its output is added to the log of the job. */
+  /**
+   * With `job`, the command does the work of the job, whose own command only waits for it. Its output is added to the
+   * log of the job.
+   */
   readonly role?: 'job';
 }
 
 /** A command in a running job. */
 export interface ExecSession {
   /**
-   * Its output, in order. A terminal has no `stderr`. While it is not read, the command waits. Ends with the command.
-   * A lost connection is replaced. UnreachableError or ApiError when that fails, which ends the command.
+   * Yields the output of the command in order, and returns how it ended. A terminal has no `stderr`. While the output
+   * is not read, the command waits.
+   *
+   * A lost connection is replaced. If that fails, the command ends, and this throws UnreachableError or ApiError.
    */
   readonly output: AsyncGenerator<{ readonly stream: 'stdout' | 'stderr'; readonly data: Uint8Array }, ExecEnd>;
-  /** Resolves when more can be written. */
+  /** Writes to standard input, and resolves when more can be written. */
   write(data: Uint8Array): Promise<void>;
   /** Closes standard input. With a terminal, send Ctrl-D instead. */
   endInput(): void;
+  /** Changes the size of the terminal. */
   resize(size: TerminalSize): void;
   /** Ends the command. */
   close(): void;
 }
 
-/** @throws as the methods of the client; ApiError `wrongState` when the job has not started */
+/**
+ * Implements `JobsClient.exec`.
+ * @throws the errors of the client, including ApiError `wrongState` if the job has not started
+ */
 export async function execInJob(transport: Transport, id: string, options: ExecOptions): Promise<ExecSession> {
   const start = { type: 'start', command: options.command, terminal: options.terminal, role: options.role } as const;
   const command = await startRemoteCommand(transport, id, start, options.signal);

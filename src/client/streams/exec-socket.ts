@@ -4,18 +4,20 @@ import { withTimeout } from '../../async/with-timeout.ts';
 import { ApiError, ProtocolError, UnreachableError } from '../http/client-error.ts';
 import type { Transport } from '../http/transport.ts';
 
-/** As in src/api/views/exec-messages.ts, which a page need not load. */
+/** These constants repeat those of src/api/views/exec-messages.ts, so that a web page need not load that file. */
 const PROTOCOL = 'quorate.exec.v1';
 const TOKEN_PREFIX = 'quorate.token.';
 const STDIN = 0;
 const STREAMS = { 1: 'stdout', 2: 'stderr' } as const;
 
-/** The node sends something every 15 seconds, so a connection is lost after three such times without a message. */
+/** The node sends something at this interval. A connection counts as lost after three intervals without a message. */
 const ALIVE_MS = 15_000;
 const SILENT_TIMES_MAX = 3;
 const HANDSHAKE_MS = 15_000;
 
-/** The close code of RFC 6455 for a message that is too large. Input is sent in parts, so it is the command. */
+/**
+ * The close code of RFC 6455 for a message that is too large. Input is sent in parts, so that message is the command.
+ */
 const TOO_LARGE = 1009;
 const TOO_LONG = {
   type: 'about:blank',
@@ -30,7 +32,7 @@ export type ExecMessage = Exclude<ExecAnswer, { type: 'alive' | 'error' }> | ({ 
 
 /** One connection of a command in a job. */
 export class ExecSocket {
-  /** Its address in the transport. */
+  /** The address of the node, as the transport knows it. */
   readonly node: string;
   readonly #socket: WebSocket;
 
@@ -39,7 +41,10 @@ export class ExecSocket {
     this.node = node;
   }
 
-  /** Tries the next address when one is unreachable. A WebSocket does not say why it was refused, but a request does. */
+  /**
+   * Opens a WebSocket, and tries the next address if one is unreachable. A WebSocket does not say why it was refused,
+   * so an ordinary request to the same path finds the reason.
+   */
   static async open(transport: Transport, path: string, signal: AbortSignal): Promise<ExecSocket> {
     if (typeof WebSocket === 'undefined')
       throw new TypeError('this needs WebSocket: start Node 20 with --experimental-websocket, or use Node 22');
@@ -57,7 +62,7 @@ export class ExecSocket {
       await transport
         .send({ method: 'GET', path, repeat: 'always', signal }, () => null)
         .catch((error: unknown) => {
-          // The node would have accepted a WebSocket.
+          // `invalidRequest` only complains that this request is not a WebSocket, so the node would have accepted one.
           if (!(error instanceof ApiError) || error.code !== 'invalidRequest') throw error;
         });
       if (transport.address.url === url)
@@ -81,7 +86,7 @@ export class ExecSocket {
     const lost = (what: string): void =>
       end(new UnreachableError([{ url: socket.url, reason: `${what}, which ends the command` }]));
     const onClosed = (): void => lost('the connection was closed');
-    // This counts timer ticks, because the clock also advances while this program is suspended.
+    // The check counts timer ticks instead of time, because the clock also advances while this program is suspended.
     let silentTimes = 0;
     const silenceCheck = setInterval(() => {
       silentTimes += 1;

@@ -7,13 +7,16 @@ import { CONNECTION_TRIES, type EventSource, LostConnection, parseObject, readCo
 import type { StreamEvent } from './event-stream.ts';
 
 export interface EventOptions extends LabelFilter {
-  /** By default, all kinds that the token may read. */
+  /**
+   * The kinds of events to follow. Default: all that the token may read, except `pipeline`, `testRun`, `pool` and
+   * `machine`.
+   */
   readonly kinds?: readonly EventKind[];
-  /** Only changes of jobs to one of these states. */
+  /** Selects only the changes of jobs to one of these states. */
   readonly states?: readonly JobState[];
-  /** The name of `kinds` in the HTTP API. */
+  /** An alias of `kinds`, as the HTTP API names it. */
   readonly kind?: EventKind | readonly EventKind[];
-  /** The name of `states` in the HTTP API. */
+  /** An alias of `states`, as the HTTP API names it. */
   readonly state?: JobState | readonly JobState[];
   readonly job?: string;
   readonly project?: string;
@@ -21,16 +24,16 @@ export interface EventOptions extends LabelFilter {
   readonly group?: string;
   readonly parent?: string;
   readonly testRun?: string;
-  /** The id of an event, or a log index: starts with what came after it. When left out, it starts now. */
+  /** The id of an event, or a log index, after which the stream starts. By default it starts now. */
   readonly after?: string;
   readonly signal?: AbortSignal;
 }
 
 export interface FollowedStream {
   readonly path: string;
-  /** For errors, such as `the events`. */
+  /** The name of the stream in errors, such as `the events`. */
   readonly name: string;
-  /** The id of the last event that the caller has; empty: it starts now. */
+  /** The id of the last event that the caller has. If it is empty, the stream starts now. */
   readonly after: string;
   readonly signal: AbortSignal | undefined;
 }

@@ -10,13 +10,13 @@ export interface LogOptions {
   readonly stream?: 'stdout' | 'stderr' | 'both';
   /** Keeps streaming until the job is final, through its retries unless `attempt` names one. */
   readonly follow?: boolean;
-  /** Only the last lines. */
+  /** Starts with this number of lines from the end. */
   readonly tail?: number;
-  /** By default, the last attempt. */
+  /** The number of the attempt. Default: the last one. */
   readonly attempt?: number;
   /** The attempt to start with, if `attempt` is left out. It saves a request for a job that was just submitted. */
   readonly fromAttempt?: number;
-  /** Receives the final job if following its log has shown it. It saves the request of `wait`. */
+  /** Receives the final job if following the log has fetched it, which saves the request of `wait`. */
   readonly onFinal?: (job: JobView) => void;
   readonly signal?: AbortSignal;
 }
@@ -91,7 +91,8 @@ async function* followAttempt(
     } catch (error) {
       if (!(error instanceof LostConnection)) throw error;
       options.signal?.throwIfAborted();
-      // The start of the last lines is no longer known, so the rest cannot be separated from what was already yielded.
+      // Without an event id, a new request for the `tail` may start at another line, so its rest cannot be separated
+      // from what was already yielded.
       const resumable = lastId !== '' || options.tail === undefined || seen.stdout + seen.stderr === 0;
       idleTries = progressed || error.wasStable ? 0 : idleTries + 1;
       if (!resumable || idleTries > CONNECTION_TRIES) {

@@ -13,7 +13,7 @@ export interface TerminalSize {
 
 /** How a command in a job ended. */
 export interface ExecEnd {
-  /** Null when a signal ended it. */
+  /** The exit code, or null if a signal ended the command. */
   readonly exitCode: number | null;
   readonly signal: string | null;
   /** The job has ended, and the command with it. */
@@ -23,20 +23,24 @@ export interface ExecEnd {
 /** The first message of each connection, without the fields for flow control. */
 type Start = { readonly type: 'start' | 'connect' } & Readonly<Record<string, unknown>>;
 
-/** The limits of unacknowledged output, and of input that the command has not accepted. */
+/** The limit on unacknowledged output. */
 const WINDOW_BYTES = 1024 * 1024;
+/** The limit on input that the command has not accepted yet. */
 const UNREAD_BYTES_MAX = 256 * 1024;
 const MESSAGE_BYTES = 64 * 1024;
 /** How many connections may be lost before the machine of the job has answered for the first time. */
 const START_TRIES = 5;
-/** How long `close` tries to reach the machine. Otherwise the command ends after `execResumeMs`. */
+/** How long `close` tries to reach the machine. If it fails, the command ends after `execResumeMs`. */
 const CLOSE_MS = 5_000;
-/** The errors of a member that has lost the way to the machine, as opposed to those of the machine. */
+/** The errors of a member that has lost its route to the machine, as opposed to errors of the machine itself. */
 const CUT_CODES: readonly string[] = ['peerUnreachable', 'stopping', 'noLeader'];
-/** How members refuse `resumable` if they or the machine are too old for it. */
+/** The codes with which members refuse `resumable` if they or the machine are too old for it. */
 const TOO_OLD_CODES: readonly string[] = ['unknownField', 'needsUpgrade'];
 
-/** Resolves when the command has started, or the port has accepted the connection. @throws as the methods of the client */
+/**
+ * Resolves when the command has started, or the port has accepted the connection.
+ * @throws the errors of the client
+ */
 export async function startRemoteCommand(
   transport: Transport,
   id: string,
@@ -67,11 +71,14 @@ export class RemoteCommand {
   readonly #input = new ReplaySender(UNREAD_BYTES_MAX);
   readonly #output = new ReplayReceiver();
   readonly #received: ExecOutput[] = [];
-  /** The last one of each type. They are safe to repeat, so each new connection does. */
+  /** The last control message of each type. They are safe to repeat, so each new connection sends them again. */
   readonly #controls = new Map<Control['type'], Control>();
-  /** Without `id`, the command has not started. Undefined: it ends with its connection. */
+  /**
+   * The field `resumable` of the next first message. It has no `id` until the command has started, and is undefined if
+   * the command ends with its connection.
+   */
   #resumable: { readonly id?: string } | undefined = {};
-  /** Null until the machine has answered on the current connection. */
+  /** The current connection, or null until the machine has answered on it. */
   #socket: ExecSocket | null = null;
   #usedBytes = 0;
   #hasOutputEnded = false;
@@ -84,7 +91,7 @@ export class RemoteCommand {
 
   constructor(transport: Transport, path: string, start: Start, signal: AbortSignal | undefined) {
     this.#transport = transport;
-    // The error also reaches those who wait for the start or read the output.
+    // Nobody has to await `ended`, because its error also reaches those who wait for the start or read the output.
     this.ended.catch(() => {});
     signal?.addEventListener('abort', () => this.close(), { signal: this.#over.signal });
     this.#stayConnected(path, start).catch((error: unknown) =>
@@ -97,13 +104,14 @@ export class RemoteCommand {
   }
 
   write(data: Uint8Array): Promise<void> {
-    return (this.#written = this.#written.then(() => this.#writeParts(data)));
+    this.#written = this.#written.then(() => this.#writeParts(data));
+    return this.#written;
   }
 
   async #writeParts(data: Uint8Array): Promise<void> {
-    for (let at = 0; at < data.length && this.#end === null; at += MESSAGE_BYTES) {
+    for (let offset = 0; offset < data.length && this.#end === null; offset += MESSAGE_BYTES) {
       if (this.#controls.has('endOfInput')) return;
-      const part = data.subarray(at, at + MESSAGE_BYTES);
+      const part = data.subarray(offset, offset + MESSAGE_BYTES);
       this.#input.add({ data: part });
       this.#socket?.sendInput(part);
       while (this.#input.isFull && this.#end === null) await this.#writable.next();
@@ -119,7 +127,7 @@ export class RemoteCommand {
     this.#socket?.send(message);
   }
 
-  /** The machine confirms it with an error. */
+  /** Ends the command. The machine confirms that with an error. */
   close(): void {
     if (this.#end !== null || this.#controls.has('close')) return;
     if (this.#resumable?.id === undefined) return this.#finish(this.#closed());
@@ -127,7 +135,7 @@ export class RemoteCommand {
     this.#closeTimer = setTimeout(() => this.#finish(this.#closed()), CLOSE_MS);
   }
 
-  /** Ends with the command, or earlier if a port closes its direction. */
+  /** Yields the output until the command ends, or until a port closes its direction. */
   async *output(): AsyncGenerator<ExecOutput, void> {
     for (;;) {
       const received = this.#received.shift();
@@ -160,13 +168,19 @@ export class RemoteCommand {
         url = socket.node;
         error = await socket.run(start, (message) => this.#receive(socket, message), signal);
       } catch (refusal) {
-        // The transport has repeated its request already. A cut handshake looks like a proxy without WebSockets.
+        // The transport has already repeated its request, so the refusal of a new command is final. A ProtocolError is
+        // retried, because a cut handshake looks like a proxy without WebSockets.
         if (this.#resumable?.id === undefined && !(refusal instanceof ProtocolError)) throw refusal;
         error = refusal;
       }
       signal.throwIfAborted();
       const next = this.#nextAfter(error, tries, wanted);
-      if (this.#socket !== null) [this.#socket, lostAt, tries] = [null, performance.now(), 1];
+      if (this.#socket !== null) {
+        // The machine has answered on this connection, so a new outage begins.
+        this.#socket = null;
+        lostAt = performance.now();
+        tries = 1;
+      }
       if (next === 'fail' || performance.now() - lostAt > LIMITS.execResumeMs) throw error;
       if (next === 'fallBack') {
         this.#resumable = undefined;
@@ -233,7 +247,7 @@ export class RemoteCommand {
     return new UnreachableError([{ url: this.#transport.address.url, reason }]);
   }
 
-  /** The first one counts. */
+  /** Records how the command has ended. Only the first call decides that. */
   #finish(end: ExecEnd | Error): void {
     this.#end ??= end;
     clearTimeout(this.#closeTimer);
