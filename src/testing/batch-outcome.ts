@@ -5,25 +5,26 @@ import { hasFailure } from './verdicts.ts';
 
 export const NEEDS_NEIGHBOURS = 'it passes alone, but not with the other tests of its batch';
 
+/** How a batch has ended, with the results that its framework reported. */
 export interface BatchOutcome extends BatchResults {
   readonly end: BatchEnd;
   /** What the command printed. It is shown for a test that has no result. */
   readonly output?: string;
-  /** Files that are shown for such a test, too. */
+  /** Files that are also shown for a test that has no result. */
   readonly diagnostics?: readonly Attachment[] | undefined;
   /** Files of the batch that belong to no case. */
   readonly attachments?: readonly Attachment[];
   /**
-   * The command failed or hung. Absent: only its report is lacking, or the batch as a whole took too long, and neither
-   * says anything about the tests without a result.
+   * Set if the command failed or hung. It is absent if only the report is missing, or if the batch as a whole took too
+   * long, because neither says anything about the tests without a result.
    */
   readonly hasFailed?: true;
 }
 
 /**
- * The results of a task, in which the test that has ended the batch has failed.
- * @param batch how many tasks it had, and how long it took
- * @returns null if the task has to run again, because tests lack a result and none has failed
+ * Returns the results of a task's tests. A test that has ended the batch, by a crash or a hang, gets a failed result.
+ * @param batch the number of tasks in the batch, and how long it took
+ * @returns null if the task has to run again, because some tests lack a result and none has failed
  */
 export function resultsOf(
   { members }: Task,
@@ -40,21 +41,21 @@ export function resultsOf(
   // The framework has stopped at a failure, as with `--bail`.
   if (end === 'exited' && hasFailed && running.length === 0 && found.values().some(hasFailure)) return found;
   const isOnlyUnreported = end === 'exited' && !hasFailed;
-  const suspects = running.length > 0 ? running : isOnlyUnreported ? missing : missing.slice(0, 1);
-  const causes = batch.tasks === 1 ? suspects : hasFailed ? running : [];
+  const withoutEvidence = isOnlyUnreported ? missing : missing.slice(0, 1);
+  const suspects = running.length > 0 ? running : withoutEvidence;
+  // In a batch of several tasks, a test is blamed only if it is known to have been running when the command failed.
+  const provenCauses = hasFailed ? running : [];
+  const causes = batch.tasks === 1 ? suspects : provenCauses;
   for (const member of causes) found.set(member, blame(member.test, outcome, batch.ms / causes.length));
   return found.values().some(hasFailure) ? found : null;
 }
 
-/** Says in the failures of a result that they need the other tests of their batch. */
+/** Adds a note to each failure of a result that it occurs only together with the other tests of its batch. */
 export function withNoteOnNeighbours(result: TestResult): TestResult {
-  const note = (one: CaseResult): CaseResult =>
-    one.status === 'failed'
-      ? {
-          ...one,
-          message: `${one.message ?? 'it failed'} (${NEEDS_NEIGHBOURS})`,
-        }
-      : one;
+  const note = (testCase: CaseResult): CaseResult => {
+    if (testCase.status !== 'failed') return testCase;
+    return { ...testCase, message: `${testCase.message ?? 'it failed'} (${NEEDS_NEIGHBOURS})` };
+  };
   return { ...result, cases: result.cases.map(note) };
 }
 
@@ -62,6 +63,7 @@ function mapEntry(member: Member, result: TestResult | undefined): readonly (rea
   return result === undefined ? [] : [[member, result]];
 }
 
+/** Makes up a failed result for a test that has none, with the time that the reported results do not account for. */
 function blame(
   test: Test,
   { end, unfinished, problem, results, output = '', diagnostics }: BatchOutcome,

@@ -1,51 +1,65 @@
 import { type DurationEstimate, durationOf, SLOW_STARTUP_MS } from './estimates.ts';
 import type { Sample, Test } from './test.ts';
 
-/** A unit, which its first test stands for. */
+/** A unit that may go into the next batch. It is represented by its first test. */
 export interface Candidate {
   readonly test: Test;
   readonly samples: readonly Sample[];
-  /** From its history, or else from the tests that have run. */
+  /** The expected duration, from the unit's history or else from the tests that have run. */
   readonly expectedMs: number;
 }
 
 /** What is known about a pool when one of its workers requests a batch. */
 export interface Outlook {
-  /** Those that run, and those that are about to. */
+  /** The number of workers that are running or about to start. */
   readonly workers: number;
   /** The expected time of all queued tests. */
   readonly queuedMs: number;
   /** For each running batch, the expected time until its end. */
   readonly runningMs: readonly number[];
-  /** What the framework needs for each batch besides its tests. */
+  /** The time that the framework needs for each batch besides its tests. */
   readonly startupMs: number;
-  /** Idle workers can take over the rest of a batch, so one that turns out too long costs little. */
+  /** Whether idle workers can take over the rest of a batch, so that one that turns out too long costs little. */
   readonly canTakeOver?: boolean;
-  /** The framework is running already on this worker, as it soon will be on the others that have no batch. */
+  /** Whether the framework is already running on this worker, as it soon will be on the others that have no batch. */
   readonly hasStarted?: boolean;
 }
 
-/** Chooses the next batch. @param queue in its order, not empty, and with each test once @returns at least one of them */
+/**
+ * Chooses the next batch.
+ * @param queue the queued units in their order, each once; it is never empty
+ * @returns at least one of these units
+ */
 export type Batching = <Item extends Candidate>(queue: readonly Item[], outlook: Outlook) => readonly Item[];
 
 /** The fraction of its share of the remaining work that a worker gets, when all durations are known and when none is. */
 const FRACTION = { known: 0.8, unknown: 0.5 };
-/** Found with the simulator. */
+/** Scales the length of a batch whose durations are unknown. The value was found with the simulator. */
 const BLIND_FACTOR = 2;
-/** A share of fewer start-up times is not divided further. */
+/** A worker's share that is no longer than this many start-up times is not divided further. */
 const MIN_STARTUPS = 3;
-/** The same if each start also starts servers or logs in, which takes processors from the other workers too. */
+/**
+ * Replaces `MIN_STARTUPS` if each start also starts servers or logs in, which takes processors from other workers too.
+ */
 const MIN_COSTLY_STARTUPS = 8;
-/** Failures are retried, and work is lost with a machine, a batch at a time. The longer of these is the limit. */
+/**
+ * The limit on the length of a batch is the longer of this time and this many start-up times. It is needed because
+ * failures are retried, and work is lost with a machine, a whole batch at a time.
+ */
 const LONGEST = { ms: 30_000, startups: 50 };
-/** The same for a batch that is a worker's whole share. Frameworks that allow this load much at each start. */
+/** The limit for a batch that is a worker's whole share. Frameworks that allow such batches load much at each start. */
 const LONGEST_SHARE_MS = 120_000;
-/** At this limit all workers would start the framework again at the same time. */
+/**
+ * The limit for a worker's first share. It is high, because all workers would restart the framework at the same time.
+ */
 const LONGEST_FIRST_SHARE_MS = 300_000;
-/** The same for a run that stops after failures. */
+/** Replaces `LONGEST` in a run that stops after failures. */
 const LONGEST_SHORT = { ms: 5000, startups: 10 };
 
-/** Batches shrink towards the end, so that all workers finish together and the framework starts only a few times. */
+/**
+ * Makes batches that shrink towards the end, so that all workers finish together and the framework starts only a few
+ * times.
+ */
 export function adaptive(): Batching {
   return (queue, outlook) => {
     const { startupMs } = outlook;
@@ -55,7 +69,8 @@ export function adaptive(): Batching {
     const known = queue.filter(({ samples }) => samples.length > 0).length / queue.length;
     // After a slow start, a further worker pays off only if it spends more time on tests than on starting.
     const shareMs = Math.max(shareOf(outlook), startupMs > SLOW_STARTUP_MS ? startupMs : 0);
-    // A blind batch may turn out far too long. The square root balances that risk against the cost of more starts.
+    // A batch of unknown durations may turn out far too long. The square root balances that risk against the cost of
+    // more starts.
     const blindMs = Math.min(shareMs * FRACTION.unknown, BLIND_FACTOR * Math.sqrt(shareMs * startupMs));
     const partMs = known * shareMs * FRACTION.known + (1 - known) * blindMs;
     if (shareMs <= MIN_STARTUPS * startupMs) return fill(queue, shareMs + startupMs / 4);
@@ -64,14 +79,14 @@ export function adaptive(): Batching {
   };
 }
 
-/** For a run that stops after failures, which count only when their batch has ended. */
+/** Makes short batches for a run that stops after failures, because a failure counts only when its batch has ended. */
 export function shortBatches(): Batching {
   const choose = adaptive();
   return (queue, outlook) =>
     fill(choose(queue, outlook), Math.max(LONGEST_SHORT.ms, LONGEST_SHORT.startups * outlook.startupMs));
 }
 
-/** For a framework whose start is costly, and whose batches cannot be taken over. */
+/** Makes few batches, for a framework whose start is costly and whose batches cannot be taken over. */
 export function fewBatches(): Batching {
   const choose = adaptive();
   return (queue, outlook) => {
@@ -81,13 +96,16 @@ export function fewBatches(): Batching {
   };
 }
 
-/** The first processes divide the whole queue among themselves, because a remainder would need a further start. */
+/**
+ * Returns the length of a worker's first batch. The first processes divide the whole queue among themselves, because a
+ * remainder would need a further start.
+ */
 function firstShareOf(queue: readonly Candidate[], { workers, queuedMs, runningMs }: Outlook): number {
   const roundingMs = queue.reduce((least, { expectedMs }) => Math.min(least, expectedMs), Infinity) / 2;
   return queuedMs / Math.max(workers - runningMs.length, 1) + roundingMs;
 }
 
-/** How long the requesting worker has to work if the queue is divided so that all end together. */
+/** Returns how long the requesting worker has to work if the queue is divided so that all workers end together. */
 function shareOf({ workers, queuedMs, runningMs }: Outlook): number {
   let sharing = Math.max(workers - runningMs.length, 1);
   let totalMs = queuedMs;
@@ -99,7 +117,7 @@ function shareOf({ workers, queuedMs, runningMs }: Outlook): number {
   return totalMs / sharing;
 }
 
-/** The first test, then others of its group, then those of the next groups, as far as they fit. */
+/** Fills a batch up to a time limit: with the first test, then others of its group, then those of the next groups. */
 function fill<Item extends Candidate>(queue: readonly Item[], limitMs: number): readonly Item[] {
   const batch: Item[] = [];
   let leftMs = limitMs;
@@ -116,17 +134,18 @@ function fill<Item extends Candidate>(queue: readonly Item[], limitMs: number): 
   return batch;
 }
 
-/** Each test alone. */
+/** Runs each unit in a batch of its own. */
 export function isolate(): Batching {
   return (queue) => queue.slice(0, 1);
 }
 
-/** All tests of one suite, such as a class. */
+/** Runs all tests of one suite, such as a class, in one batch. */
 export function bySuite(): Batching {
   return (queue) => queue.filter(({ test }) => test.suite === queue[0]?.test.suite);
 }
 
 export interface FixedSizeOptions extends DurationEstimate {
+  /** The maximum number of units in a batch. */
   readonly size: number;
   /** A batch ends with the test that makes it longer than this. */
   readonly durationMs?: number;
@@ -134,13 +153,15 @@ export interface FixedSizeOptions extends DurationEstimate {
   readonly lastMile?: number;
 }
 
+/** Makes batches of a fixed size, which `durationMs` and `lastMile` can shorten. */
 export function fixedSize({ size, durationMs = Infinity, lastMile = 0, ...estimate }: FixedSizeOptions): Batching {
   return (queue) => {
     const batch = queue.slice(0, Math.max(Math.min(size, queue.length - lastMile), 1));
     let totalMs = 0;
-    const last = batch.findIndex(
-      ({ samples, expectedMs }) => (totalMs += durationOf(samples, estimate) ?? expectedMs) > durationMs,
-    );
+    const last = batch.findIndex(({ samples, expectedMs }) => {
+      totalMs += durationOf(samples, estimate) ?? expectedMs;
+      return totalMs > durationMs;
+    });
     return last === -1 ? batch : batch.slice(0, last + 1);
   };
 }

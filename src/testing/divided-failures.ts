@@ -5,7 +5,7 @@ import type { Task } from './task.ts';
 interface FailedBatch {
   readonly index: number;
   readonly pool: string;
-  /** Its tasks without a result, each with the number of runs that it had before. */
+  /** The tasks of the batch that have no result, each with the number of runs that it had before. */
   readonly suspects: ReadonlyMap<Task, number>;
   readonly problem: string;
   readonly output: string;
@@ -17,8 +17,8 @@ interface FailedBatch {
 const NAMED_TESTS = 20;
 
 /**
- * Batches that failed without showing which test was the cause. If one passes when it is repeated, it is flaky. If only
- * its parts pass, its tests depend on each other, which no test shows.
+ * Tracks batches that failed without showing which test was the cause. If such a batch passes when it is repeated, it
+ * is flaky. If only its parts pass, its tests depend on each other, which the result of no single test shows.
  */
 export class DividedFailures {
   readonly #options: QueueOptions;
@@ -29,7 +29,10 @@ export class DividedFailures {
     this.#options = options;
   }
 
-  /** Replaces the batch that it is a part of. @returns how its tasks have to run next */
+  /**
+   * Records a failed batch, in place of any earlier batch that it is a part of.
+   * @returns how its tasks have to run next
+   */
   add(
     { index, worker }: { readonly index: number; readonly worker: { readonly pool: string } },
     tasks: readonly Task[],
@@ -49,7 +52,7 @@ export class DividedFailures {
     return next;
   }
 
-  /** A case for each batch whose tests have all passed in their next run. */
+  /** Returns a case for each failed batch whose tests have all passed in their next run. */
   unexplained(): readonly CaseReport[] {
     return [...this.#batches].flatMap((batch) => {
       const reruns = Array.from(batch.suspects, ([{ runs }, before]) => runs[before]);

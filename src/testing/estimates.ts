@@ -1,18 +1,22 @@
 import type { Sample, Test } from './test.ts';
 
-/** Assumed at least until something is measured. With too low a guess, the first batches would take all tests. */
+/**
+ * The minimum guess for the duration of a test, before anything is measured. With too low a guess, the first batches
+ * would take all tests.
+ */
 const UNKNOWN_TEST_MS = 300;
-/** Tests are not free even if their framework reports 0. */
+/** The minimum expected duration of a test. Tests are not free even if their framework reports 0. */
 const MIN_TEST_MS = 0.2;
-/** How much the history counts against the measurements of a run. */
+/** The weight of the history against the measurements of this run, as a duration of tests. */
 const HISTORY_WEIGHT_MS = 2000;
+/** The number of recent start-up times whose median is the estimate. */
 const STARTUP_SAMPLES = 9;
 /** A start that takes this long is that of a build tool. It says nothing about the tests, and is costly to repeat. */
 export const SLOW_STARTUP_MS = 5000;
 
 export interface Estimated {
   readonly test: Test;
-  /** Its duration in earlier runs; null if there were none. */
+  /** The duration of the test in earlier runs, or null if there were none. */
   readonly usualMs: number | null;
 }
 
@@ -23,14 +27,14 @@ interface Sum {
 
 const NONE: Sum = { count: 0, ms: 0 };
 
-/** Which samples count. */
+/** Selects the samples that count. */
 export interface Period {
-  /** In milliseconds since 1970. Absent: all. */
+  /** The time of the oldest sample that counts, in milliseconds since 1970. By default all count. */
   readonly since?: number;
 }
 
 export interface DurationEstimate extends Period {
-  /** From 0 to 100; the median when left out. */
+  /** The percentile of the durations, from 0 to 100. Default: the median. */
   readonly percentile?: number;
 }
 
@@ -52,10 +56,14 @@ export class Estimates {
     return this.#startups.toSorted((a, b) => a - b)[this.#startups.length >> 1] ?? 0;
   }
 
-  /** A new test is expected to take as long as others of its group, or else as all others. */
+  /**
+   * Returns the expected duration of a test. A new test is assumed to be like the others of its group, or like all
+   * others.
+   */
   expectedMs({ test, usualMs }: Estimated): number {
     if (usualMs !== null) return Math.max((usualMs * this.#known.measuredMs) / this.#known.expectedMs, MIN_TEST_MS);
-    // Quick batches end first, and the tests of a group are alike. So the guess counts as much as a whole group.
+    // Quick batches end first, and the tests of a group are alike, so early measurements are biased. The initial guess
+    // therefore counts as much as a whole group.
     const groups = this.#groups.size;
     const meanMs = ((groups * this.#all.ms) / Math.max(this.#all.count, 1) + this.#guessMs) / (groups + 1);
     const { count, ms } = this.#groups.get(test.group) ?? NONE;
@@ -70,7 +78,8 @@ export class Estimates {
   }
 
   recordStartup(ms: number): void {
-    if (this.#startups.push(Math.max(ms, 0)) > STARTUP_SAMPLES) this.#startups.shift();
+    this.#startups.push(Math.max(ms, 0));
+    if (this.#startups.length > STARTUP_SAMPLES) this.#startups.shift();
   }
 
   #add({ group }: Test, measuredMs: number): void {
@@ -80,7 +89,10 @@ export class Estimates {
   }
 }
 
-/** Failures end early or by a timeout, so they count only for a test that never passed. Null without samples. */
+/**
+ * Returns the usual duration of a test, or null if it has no samples. Failed samples count only if none has passed,
+ * because failures end early or by a timeout.
+ */
 export function durationOf(
   samples: readonly Sample[],
   { percentile = 50, since = 0 }: DurationEstimate = {},
@@ -91,7 +103,7 @@ export function durationOf(
   return sorted[Math.max(Math.ceil((percentile / 100) * sorted.length) - 1, 0)] ?? null;
 }
 
-/** From 0 to 1. Null without samples. */
+/** Returns the fraction of the samples that have passed, from 0 to 1, or null if there are none. */
 export function successRateOf(samples: readonly Sample[], { since = 0 }: Period = {}): number | null {
   const recent = samples.filter(({ at }) => at >= since);
   return recent.length === 0 ? null : recent.filter(({ passed }) => passed).length / recent.length;

@@ -1,6 +1,8 @@
 import type { BatchResults, Test, TestResult } from './test.ts';
 
-/** A test as the process of a batch has found it. An id that contains the time, say, differs from the listed one. */
+/**
+ * A test as the process of a batch has found it. Its id can differ from the listed one, as when it contains the time.
+ */
 export type FoundTest = Pick<Test, 'id' | 'unit'>;
 
 /** Translates what a process has reported about the tests that it found into results of the listed tests. */
@@ -25,16 +27,22 @@ export function reportedAsListed(
   return { results, ...(unfinished && { unfinished }) };
 }
 
-/** The found ids for each listed test of a unit: equal ones first, then by position. The last test gets the surplus. */
+/**
+ * Pairs each listed test of a unit with found ids: with an equal id if there is one, and otherwise by position. The
+ * last test also gets all remaining ids.
+ */
 function pair(tests: readonly Test[], found: ReadonlySet<string>): readonly (readonly [Test, readonly string[]])[] {
   const unlisted = found.difference(new Set(tests.map(({ id }) => id))).values();
-  return tests.map((test, at) => {
+  return tests.map((test, index) => {
     const id = found.has(test.id) ? test.id : unlisted.next().value;
-    return [test, [...(id === undefined ? [] : [id]), ...(at === tests.length - 1 ? unlisted : [])]];
+    return [test, [...(id === undefined ? [] : [id]), ...(index === tests.length - 1 ? unlisted : [])]];
   });
 }
 
-/** Cases keep their own names, so that a retry with another random parameter cannot excuse a failure. */
+/**
+ * Joins several results into one. Cases keep their own names, so that a retry with another random parameter cannot
+ * excuse a failure.
+ */
 function joined(results: readonly TestResult[]): TestResult {
   return { ms: results.reduce((sum, { ms }) => sum + ms, 0), cases: results.flatMap(({ cases }) => cases) };
 }

@@ -3,7 +3,7 @@ import { failedPatterns, keepsFailing, type Member } from './task.ts';
 import type { TestResult } from './test.ts';
 import { hasFailure, isWhollyQuarantined, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
-/** Notes what a process has shown about the members of a unit. Call it before their results are recorded. */
+/** Records what a process has shown about the tests of a unit. It must be called before their results are recorded. */
 export function noteEvidence(
   members: readonly Member[],
   resultOf: (member: Member) => TestResult | undefined,
@@ -20,8 +20,8 @@ export function noteEvidence(
 }
 
 /**
- * The members that share a process with quarantined cases, and were not seen to pass without them. The exit code that
- * the quarantined cases explain could then have a second cause.
+ * Returns the tests that share a process with quarantined cases, and were not seen to pass without them. The exit code
+ * that the quarantined cases explain could then have a second cause.
  */
 export function unconfirmedMembers(members: readonly Member[], rules: VerdictRules): readonly Member[] {
   const unitOf = ({ test }: Member): string => test.unit ?? test.id;
@@ -36,14 +36,20 @@ export function unconfirmedMembers(members: readonly Member[], rules: VerdictRul
   return members.filter((member) => hasLostCases(member) || isQuarantineUnconfirmed(member, rules));
 }
 
-/** Whether the test has quarantined cases, and its other cases were not seen to pass in a process without a failure. */
+/**
+ * Returns whether a test has quarantined cases, and its other cases were not seen to pass in a process without a
+ * failure.
+ */
 function isQuarantineUnconfirmed({ test, runs, evidence }: Member, rules: VerdictRules): boolean {
   if (evidence === 'complete' || !runs.some(hasFailure) || isWhollyQuarantined(test, rules)) return false;
   const cases = judge(test, '', runs, rules);
   return (test.name === null || cases.length > 1) && cases.some(({ verdict }) => verdict === 'quarantined');
 }
 
-/** Whether no attempt has passed, and omitting the failed cases cannot change that. Each case may still look flaky. */
+/**
+ * Returns whether every attempt of a test has failed, and omitting the failed cases cannot change that. Each single
+ * case may still look flaky, because different cases fail each time.
+ */
 export function failsInTurns(member: Member, rules: VerdictRules): boolean {
   const { test, runs, evidence } = member;
   if (evidence === 'complete' || runs.length < 2 || !runs.every(hasFailure)) return false;
@@ -52,10 +58,16 @@ export function failsInTurns(member: Member, rules: VerdictRules): boolean {
   return judge(test, '', runs, rules).every(({ verdict }) => verdict !== 'quarantined');
 }
 
-/** It counts those that have always passed, because names may differ in each run. Node reports an empty file as a case. */
+/**
+ * Returns whether a result has fewer of the always passing cases than an earlier one. The cases are counted and not
+ * compared, because names may differ in each run. A case named like its suite is ignored, because Node reports an empty
+ * file in that way.
+ */
 function lacksCases(result: TestResult, earlier: readonly TestResult[]): boolean {
   const namesIn = ({ cases }: TestResult, status: 'passed' | 'failed'): readonly string[] =>
-    numberRepeated(cases).flatMap((one) => (one.status === status && one.name !== one.suite ? one.name : []));
+    numberRepeated(cases).flatMap((testCase) =>
+      testCase.status === status && testCase.name !== testCase.suite ? testCase.name : [],
+    );
   const failed = new Set(earlier.flatMap((run) => namesIn(run, 'failed')));
   const count = (run: TestResult): number => namesIn(run, 'passed').filter((name) => !failed.has(name)).length;
   return earlier.some((run) => count(run) > count(result));

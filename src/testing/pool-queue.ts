@@ -28,10 +28,13 @@ export interface Demand extends Pick<Outlook, 'workers' | 'runningMs' | 'hasStar
   readonly deviceType: string;
 }
 
-/** What a batch runs. */
+/** The tasks that a batch runs. */
 export interface Selection {
   readonly tasks: readonly Task[];
-  /** An earlier batch that is repeated for the sake of `tasks`. The results of its other tasks do not count again. */
+  /**
+   * An earlier batch that is repeated for the sake of `tasks`, or null. The results of its other tasks do not count
+   * again.
+   */
   readonly repeats: readonly Task[] | null;
 }
 
@@ -39,21 +42,24 @@ export interface Selection {
 export interface Circumstances extends Pick<Selection, 'repeats'> {
   readonly batch: number;
   readonly machine: string;
-  /** The tasks of the batch, if they shared a process. */
+  /** The tasks of the batch if they shared a process, and otherwise null. */
   readonly neighbours: readonly Task[] | null;
 }
 
 const MIN_TOTAL_RETRIES = 100;
 
-/** Which tests of a pool still have to run, and how often. */
+/** Tracks which tests of a pool still have to run, and how often. */
 export class PoolQueue {
   readonly estimates: Estimates;
   readonly #options: QueueOptions;
   readonly #tasks: Task[];
-  /** Parts of batches that hung or crashed, and repetitions of batches. They run as they are, the last one first. */
+  /**
+   * Parts of batches that hung or crashed, and repetitions of batches. Each runs as a batch of its own, the last one
+   * first.
+   */
   readonly #parts: Selection[] = [];
   #retriesLeft: number;
-  /** Those that the run can get in this pool. */
+  /** The types of devices that the run can get in this pool. */
   deviceTypes: readonly string[] = [];
 
   constructor(options: QueueOptions) {
@@ -71,12 +77,12 @@ export class PoolQueue {
     this.#retriesLeft = totalRetries ?? Math.max(tests.length, MIN_TOTAL_RETRIES);
   }
 
-  /** In the order of the list. */
+  /** All tests, in the order of the list. */
   get members(): readonly Member[] {
     return this.#tasks.flatMap(({ members }) => members).sort((a, b) => a.position - b.position);
   }
 
-  /** Those that have a verdict, in the order of the list. */
+  /** The tests that have a verdict, in the order of the list. */
   get decided(): readonly Member[] {
     const closed = this.#tasks.filter(({ queued, batched }) => queued + batched === 0);
     return closed.flatMap(({ members }) => members).sort((a, b) => a.position - b.position);
@@ -99,7 +105,10 @@ export class PoolQueue {
     return this.#reachesLimit((task) => this.#hasFailedForGood(task));
   }
 
-  /** A device that was lost during the task counts too, so that unplugging it does not skip the task. */
+  /**
+   * Returns whether some type of device may suit a task. A device that was lost during the task counts too, so that
+   * unplugging it does not skip the task.
+   */
   hasDeviceFor({ suits }: Task): boolean {
     return [...this.deviceTypes, ...suits.keys()].some((type) => suits.get(type) !== false);
   }
@@ -108,7 +117,10 @@ export class PoolQueue {
     return members.reduce((sum, member) => sum + this.estimates.expectedMs(member), 0);
   }
 
-  /** The tasks of the next batch in the order of their priority. Null: there is none now. */
+  /**
+   * Removes the tasks of the next batch from the queue, and returns them by priority. Returns null if there are none
+   * now.
+   */
   take({ workerId, workerIds, machine, machines, deviceType, ...others }: Demand): Selection | null {
     const fits = (task: Task): boolean => {
       const { suits, failedOn, uncompletedOn } = task;
@@ -116,8 +128,8 @@ export class PoolQueue {
         return suits.get(deviceType) !== false || !this.hasDeviceFor(task);
       // A broken device that passes its checks must not use up all runs of a test.
       if (uncompletedOn.length > 0)
-        return !uncompletedOn.includes(workerId) || workerIds.every((one) => uncompletedOn.includes(one));
-      return !failedOn.has(machine) || machines.every((one) => failedOn.has(one));
+        return !uncompletedOn.includes(workerId) || workerIds.every((id) => uncompletedOn.includes(id));
+      return !failedOn.has(machine) || machines.every((other) => failedOn.has(other));
     };
     const part = this.#parts.findLastIndex(({ tasks }) => tasks.some(fits));
     if (part !== -1) return this.#parts.splice(part, 1)[0] ?? null;
@@ -144,7 +156,10 @@ export class PoolQueue {
     let tests = 0;
     const tasks = chosen
       .map(({ task }) => task)
-      .filter((task, at) => (tests += task.members.length) <= batchTests || at === 0);
+      .filter((task, index) => {
+        tests += task.members.length;
+        return tests <= batchTests || index === 0;
+      });
     for (const task of tasks) {
       task.queued -= 1;
       task.batched += 1;
@@ -155,7 +170,7 @@ export class PoolQueue {
   /**
    * Records results, and queues a retry or drops further runs. A failure that disappears without the neighbours is not
    * excused yet: it is flaky only if the task also passes among them.
-   * @param runs some members may lack one, as after a crash
+   * @param runs the result of each test; some may lack one, as after a crash
    */
   complete(task: Task, runs: ReadonlyMap<Member, Run>, { batch, machine, neighbours, repeats }: Circumstances): void {
     const { passes, dropsUnneeded, retries } = this.#options;
@@ -177,7 +192,7 @@ export class PoolQueue {
     task.runs.push({ batch, hasFailed });
     if (hasFailed) task.failedOn.add(machine);
     if (hasFailed && neighbours !== null && neighbours.length > 1) task.neighbours ??= neighbours;
-    const isFailing = this.#isFailing(task) || task.members.some((one) => failsInTurns(one, this.#options));
+    const isFailing = this.#isFailing(task) || task.members.some((member) => failsInTurns(member, this.#options));
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;
     if (task.queued + task.batched > 0) return;
     if (!isFailing || passes === 'all' || task.retries >= retries || this.#retriesLeft === 0)
@@ -196,7 +211,7 @@ export class PoolQueue {
       // A quarantined test would hide the error again.
       const able = besideFailure(task);
       const rest = able.filter(
-        (one) => failedPatterns(one).length === 0 || !isWhollyQuarantined(one.test, this.#options),
+        (member) => failedPatterns(member).length === 0 || !isWhollyQuarantined(member.test, this.#options),
       );
       const repeated = this.#detach(task, rest.length > 0 ? rest : able) ?? task;
       repeated.recheck = 'running';
@@ -205,19 +220,20 @@ export class PoolQueue {
       const partial = repeated.members.filter((member) => failedPatterns(member).length > 0);
       if (partial.length === 0) continue;
       for (const member of partial) member.omitted.push(failedPatterns(member));
-      // It runs alone, because a pattern would also match the cases of other units.
+      // The task runs alone, because a pattern would also match the cases of other units.
       repeated.queued = 0;
       repeated.batched = 1;
       this.#parts.push({ tasks: [repeated], repeats: null });
     }
   }
 
-  /** Queues a run again that had no result through no fault of its test. */
+  /** Queues a run again that had no result through no fault of its tests. */
   putBack(task: Task): void {
     task.batched -= 1;
     task.queued += 1;
   }
 
+  /** Handles a run whose worker was lost. It is queued again, up to `lostRetries` times. */
   lose(task: Task, repeats: Selection['repeats']): void {
     task.losses += 1;
     if (task.losses > this.#options.lostRetries) task.batched -= 1;
@@ -225,7 +241,10 @@ export class PoolQueue {
     else this.repeat([task], repeats);
   }
 
-  /** Queues a run again that had no result. @returns false if the task has had too many of those */
+  /**
+   * Queues a run again that had no result.
+   * @returns false if the task has already had `uncompletedRetries` such runs
+   */
   retryUncompleted(task: Task, workerId: string): boolean {
     if (task.uncompletedOn.length >= (this.#options.uncompletedRetries ?? 0)) return false;
     task.uncompletedOn.push(workerId);
@@ -233,7 +252,10 @@ export class PoolQueue {
     return true;
   }
 
-  /** Runs these tasks again with their suites. Other parameters of their methods join them, or each would run a suite. */
+  /**
+   * Runs these tasks again with their whole suites. Queued tasks for other parameters of the same methods join them,
+   * because each would otherwise run the suite again.
+   */
   repeatWithSuite(tasks: readonly Task[]): void {
     const methodOf = ({ members: [{ test }] }: Task): string => `${test.group}#${test.method ?? ''}`;
     const methods = new Set(tasks.map(methodOf));
@@ -256,14 +278,14 @@ export class PoolQueue {
 
   /** Runs these tasks again in an earlier batch. Others that wait for the same batch join them. */
   repeat(tasks: readonly Task[], batch: readonly Task[]): void {
-    const at = this.#parts.findIndex(
+    const index = this.#parts.findIndex(
       (part) => part.repeats === batch && !part.tasks.some((task) => tasks.includes(task)),
     );
-    const waiting = at === -1 ? [] : this.#parts.splice(at, 1).flatMap((part) => part.tasks);
+    const waiting = index === -1 ? [] : this.#parts.splice(index, 1).flatMap((part) => part.tasks);
     this.#parts.push({ tasks: [...waiting, ...tasks], repeats: batch });
   }
 
-  /** One for each task. */
+  /** Returns one conclusion for each task. */
   conclusions(): readonly Conclusion[] {
     const { passes } = this.#options;
     const isOpen = this.open > 0;
@@ -277,13 +299,16 @@ export class PoolQueue {
     });
   }
 
-  /** The tests that a crash of an earlier one has always kept from running become a unit of their own. */
+  /** Makes a unit of its own from the tests that never ran, because an earlier test of their unit always crashed. */
   #detachUnreached(task: Task): void {
     const unreached = task.members.filter(({ runs }) => runs.length === 0);
     this.#detach(task, unreached);
   }
 
-  /** Queues some members as a new task. Null: they are none or all of them. */
+  /**
+   * Moves some tests of a task into a new, queued task. Returns null and does nothing if they are none or all of its
+   * tests.
+   */
   #detach(task: Task, members: readonly Member[]): Task | null {
     const [first, ...others] = members;
     const [kept, ...rest] = new Set(task.members).difference(new Set(members));
@@ -302,12 +327,12 @@ export class PoolQueue {
     return queued + batched > 0 || losses > this.#options.lostRetries;
   }
 
-  /** For a failing task: whether no further run can excuse it. */
+  /** Returns whether no further run can excuse a failing task. */
   #hasFailedForGood(task: Task): boolean {
     return this.#options.passes === 'all' || !this.#lacksRuns(task);
   }
 
-  /** Whether the tasks that count have at least `maxFailures` failed cases. */
+  /** Returns whether the tasks that `counts` selects have at least `maxFailures` failed cases. */
   #reachesLimit(counts: (task: Task) => boolean): boolean {
     const { maxFailures } = this.#options;
     if (maxFailures === Infinity) return false;
@@ -323,10 +348,15 @@ export class PoolQueue {
   }
 
   #failedCases(test: Test, runs: readonly Run[]): readonly string[] {
-    return judge(test, '', runs, this.#options).flatMap((one) => (one.verdict === 'failed' ? qualifiedName(one) : []));
+    return judge(test, '', runs, this.#options).flatMap((report) =>
+      report.verdict === 'failed' ? qualifiedName(report) : [],
+    );
   }
 
-  /** A preventive repetition waits while there is other work: it is dropped if the run before it passes. */
+  /**
+   * Returns the tasks that should start first. A preventive repetition waits while there is other work, because it is
+   * dropped if the run before it passes.
+   */
   #preferred(tasks: readonly Task[]): readonly Task[] {
     const hasFailed = ({ samples, runs }: Task): boolean =>
       runs.length === 0 && samples.some(({ at, passed }) => !passed && at === samples.at(-1)?.at);
@@ -335,7 +365,7 @@ export class PoolQueue {
     return [first, needed].find((some) => some.length > 0) ?? tasks;
   }
 
-  /** How many of its queued runs take place if all pass. */
+  /** Returns how many of a task's queued runs take place if all of them pass. */
   #neededRuns({ queued, batched }: Task): number {
     const { passes, dropsUnneeded } = this.#options;
     if (passes === 'all' || !dropsUnneeded) return queued;

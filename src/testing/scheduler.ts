@@ -11,53 +11,57 @@ import type { CaseResult, History, Test, TestResult } from './test.ts';
 import { hasFailure, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
 export interface SchedulerOptions extends Partial<Strategies> {
-  /** With unique ids. */
+  /** The tests to run. Their ids must be unique. */
   readonly tests: readonly Test[];
   readonly history?: History;
-  /** Each pool runs all tests. One pool with an empty name when left out. */
+  /** The names of the pools, each of which runs all tests. Default: one pool with an empty name. */
   readonly pools?: readonly string[];
-  /** A first guess of what the framework needs for each batch besides its tests. */
+  /** A first guess of the time that the framework needs for each batch besides its tests. */
   readonly startupMs?: number;
-  /** The most tests in one batch, unless one unit has more. */
+  /** The maximum number of tests in one batch, unless a single unit has more. */
   readonly batchTests?: number;
-  /** A unit can make others of its batch fail. Then a failure is flaky only if it passes in the same batch again. */
+  /**
+   * Whether a unit can make others of its batch fail. If so, a failure is flaky only if the test passes in the same
+   * batch again.
+   */
   readonly sharesProcess?: boolean;
-  /** Workers can give up the units of a batch that have not started: see `findTakeOver`. */
+  /** Whether workers can give up the units of a batch that have not started: see `findTakeOver`. */
   readonly claimsUnits?: boolean;
-  /** False: a failure of a batch that no test explains is never flaky. */
+  /** If false, a failure of a batch that no test explains is never flaky. */
   readonly excusesBatches?: boolean;
-  /** The run is incomplete until `finishCheck` is called. */
+  /** If true, the run is incomplete until `finishCheck` is called. */
   readonly hasFinalCheck?: boolean;
-  /** No batch starts once this many cases of a pool have failed, also in their retries. It must be at least 1. */
+  /** No batch starts once this many cases of a pool have failed in all their retries. It must be at least 1. */
   readonly maxFailures?: number;
   readonly isQuarantined?: VerdictRules['isQuarantined'];
   /** Called for a run that is repeated within `uncompletedRetries`, and which the report therefore lacks. */
   readonly onUncompleted?: (cases: readonly CaseResult[], worker: Worker) => void;
 }
 
-/** Runs one batch at a time. */
+/** A job or process that runs one batch at a time. */
 export interface Worker {
   readonly id: string;
   readonly machine: string;
   readonly pool: string;
-  /** Devices of one type are suited to the same tests. */
+  /** The type of the worker's device. Devices of one type are suited to the same tests. */
   readonly deviceType?: string | undefined;
 }
 
+/** The tests that a worker runs with one start of the framework. */
 export interface Batch {
   readonly index: number;
   readonly worker: Worker;
-  /** In the order in which they are to run. */
+  /** The tests in the order in which they are to run. */
   readonly tests: readonly Test[];
-  /** How many units these are. */
+  /** The number of units that these tests form. */
   readonly units: number;
-  /** Some have run before, and must not find the files that they left then. */
+  /** Whether some of the tests have run before. They must not find the files that they left then. */
   readonly isRetry: boolean;
   readonly startMs: number;
   readonly expectedMs: number;
 }
 
-/** The units of a running batch from `first` to its `last`, which count from 0. */
+/** The units that an idle worker may take from a running batch: from `first` to its `last`, counted from 0. */
 export interface TakeOver {
   readonly batch: Batch;
   readonly first: number;
@@ -65,16 +69,16 @@ export interface TakeOver {
 }
 
 interface RunningBatch extends Selection {
-  /** In the order in which they run, without those that others have taken over. */
+  /** The tasks in the order in which they run, without those that other workers have taken over. */
   tasks: readonly Task[];
-  /** With those. */
+  /** All tasks that the batch began with, including those that were taken over or only accompany a repetition. */
   readonly all: readonly Task[];
   dueMs: number;
   /** When others may next try to take units over. */
   offeredFromMs: number;
   /** How long the framework had been starting before the batch began. */
   readonly startedMs: number;
-  /** How many of its tasks have ended, and since when. Null: it is not known whether it has begun. */
+  /** How many of the tasks have ended, and since when. It is null while the batch is not known to have begun. */
   progress: { readonly ended: number; readonly sinceMs: number } | null;
 }
 
@@ -109,53 +113,54 @@ export class Scheduler {
     this.#divided = new DividedFailures(this.#options);
   }
 
-  /** The number of tests that have no verdict yet, in one pool or in all. */
+  /** Returns the number of tests that have no verdict yet, in one pool or in all. */
   open(pool?: string): number {
     return pool === undefined
       ? this.#pools.values().reduce((sum, { open }) => sum + open, 0)
       : this.#queueOf(pool).open;
   }
 
-  /** Whether `maxFailures` is reached, so that the open tests will not run. */
+  /** Returns whether `maxFailures` is reached, so that the open tests will not run. */
   hasStopped(): boolean {
     return this.#pools.values().some((queue) => queue.hasStopped);
   }
 
-  /** All tests run in this pool too. Adding it again has no effect. */
+  /** Adds a pool, in which all tests run too. Adding it again has no effect. */
   addPool(name: string): void {
     if (!this.#pools.has(name)) this.#pools.set(name, new PoolQueue(this.#options));
   }
 
-  /** Whether tests of this pool wait for a worker. */
+  /** Returns whether tests of this pool wait for a worker. */
   hasQueued(pool: string): boolean {
     return this.#queueOf(pool).hasQueued;
   }
 
-  /** A test that is not meant for one of these types waits for the others. */
+  /** Sets the types of devices that a pool can get. A test that is not meant for one type waits for the others. */
   setDeviceTypes(pool: string, deviceTypes: readonly string[]): void {
     this.#queueOf(pool).deviceTypes = deviceTypes;
   }
 
+  /** Adds a worker to its pool. */
   join(worker: Worker): void {
     this.#workers.add(worker);
   }
 
-  /** Retries that waited for its machine may go to others afterwards. */
+  /** Removes a worker. Retries that waited for its machine may then go to other workers. */
   leave(worker: Worker): void {
     this.#workers.delete(worker);
   }
 
   /**
-   * Null: there is nothing for this worker, until a batch finishes or a worker leaves.
+   * Returns the next batch for a worker, or null if there is nothing for it until a batch finishes or a worker leaves.
    * @param starting the number of workers that are about to join its pool
-   * @param startedMs how long the framework has taken to start, if it waits for this batch already
+   * @param startedMs how long the framework has taken to start, if it is already waiting for this batch
    */
   next(worker: Worker, now: number, starting = 0, startedMs: number | null = null): Batch | null {
     if (this.hasStopped()) return null;
     const { machine, pool, deviceType = '' } = worker;
     const queue = this.#queueOf(pool);
-    const joined = [...this.#workers].filter((one) => one.pool === pool);
-    const machines = joined.map((one) => one.machine);
+    const joined = [...this.#workers].filter((other) => other.pool === pool);
+    const machines = joined.map((other) => other.machine);
     const runningMs = this.#runningIn(pool).map(([, running]) => restOf(running, queue, now).ms);
     const hasStarted = startedMs !== null;
     const workers = machines.length + starting;
@@ -171,7 +176,8 @@ export class Scheduler {
     });
     if (selection === null) return null;
     const { sharesProcess, claimsUnits } = this.#options;
-    // Short units at the end are easier to take over. Otherwise the order is that of the framework alone.
+    // Short units at the end are easier to take over, so the order of priority is kept for that. Otherwise tests run in
+    // the order of the list, as they would with the framework alone.
     const inOrder = <Item>(items: readonly Item[], positionOf: (item: Item) => number): readonly Item[] =>
       claimsUnits && !sharesProcess ? items : items.toSorted((a, b) => positionOf(a) - positionOf(b));
     const tasks = inOrder(selection.tasks, positionOfTask);
@@ -193,15 +199,19 @@ export class Scheduler {
       all,
       dueMs: now + batch.expectedMs,
       offeredFromMs: now + startupMs,
-      // N processes that start together on a machine take 1 to N times as long as a later one. This is the middle.
-      startedMs: (startedMs ?? 0) / Math.sqrt(machines.filter((one) => one === machine).length || 1),
+      // N processes that start together on a machine take 1 to N times as long as a later one. The square root is the
+      // geometric mean of these bounds.
+      startedMs: (startedMs ?? 0) / Math.sqrt(machines.filter((other) => other === machine).length || 1),
       progress: hasStarted ? { ended: 0, sinceMs: now } : null,
     });
     this.#batches.push(reportOf(batch, { endMs: now, failed: 0, end: 'stopped' }));
     return batch;
   }
 
-  /** Optional: with the results so far of running batches, the work is divided better. Only those of `finish` count. */
+  /**
+   * Reports the results so far of a running batch. This is optional, and lets the scheduler divide the work better.
+   * Only the results that are passed to `finish` count for verdicts.
+   */
   noteProgress(batch: Batch, results: BatchOutcome['results'], now: number): void {
     const running = this.#running.get(batch);
     if (running === undefined) return;
@@ -210,8 +220,9 @@ export class Scheduler {
   }
 
   /**
-   * For a worker to which `next` has given nothing: units that are worth taking from another one. The answer changes
-   * with time. Find out how many of them have not started, keep them from starting, and call `release`.
+   * Returns units that are worth taking from another worker, for a worker to which `next` has given nothing. The answer
+   * changes with time. The caller must find out how many of these units have not started, keep them from starting, and
+   * call `release`.
    */
   findTakeOver({ pool }: Worker, now: number): TakeOver | null {
     if (!this.#options.claimsUnits) return null;
@@ -230,7 +241,10 @@ export class Scheduler {
     return null;
   }
 
-  /** Queues the last units of a batch again. Call it before `finish`. @returns the tests that the batch keeps */
+  /**
+   * Queues the last units of a batch again. It must be called before `finish`.
+   * @returns the tests that the batch keeps
+   */
   release(batch: Batch, units: number, now: number): readonly Test[] {
     const running = this.#running.get(batch);
     assert(running !== undefined && units < running.tasks.length, 'a running batch keeps its first unit');
@@ -241,13 +255,17 @@ export class Scheduler {
       if (running.dueMs > now) running.dueMs = Math.max(running.dueMs - queue.expectedMs(task), now);
     }
     running.tasks = running.tasks.slice(0, running.tasks.length - units);
-    // Without success, it is at its last unit or has not begun. Asking less and less often covers both.
+    // If no unit was released, the batch is either at its last unit or has not begun. Asking less and less often suits
+    // both cases.
     running.offeredFromMs = units > 0 ? now : now + (now - batch.startMs);
     const kept = new Set(running.tasks.flatMap(({ members }) => members.map(({ test }) => test.id)));
     return batch.tests.filter(({ id }) => kept.has(id));
   }
 
-  /** @returns the cases that have failed in it. A second outcome of a batch is ignored */
+  /**
+   * Records the outcome of a batch. A second outcome of the same batch is ignored.
+   * @returns the cases that have failed in the batch
+   */
   finish(batch: Batch, outcome: BatchOutcome, now: number): readonly CaseResult[] {
     const running = this.#running.get(batch);
     if (running === undefined) return [];
@@ -259,9 +277,11 @@ export class Scheduler {
       tasks.map((task) => [task, resultsOf(task, outcome, { tasks: tasks.length, ms: now - startMs })]),
     );
     const isWhole = ({ members }: Task): boolean => members.every(({ test }) => outcome.results.has(test.id));
-    // A unit that has crashed would keep those after it from running. Those that were taken over had been loaded.
+    // A unit that has crashed is no neighbour, because it would keep those after it from running. Units that were taken
+    // over are neighbours, because the process had loaded them.
     const neighbours = this.#options.sharesProcess ? all.filter((task) => !found.has(task) || isWhole(task)) : null;
-    // Tests that have passed in a process that was too slow lack its exit code. Half of them are likely to end in time.
+    // Tests that have passed in a process that was too slow are unconfirmed without its exit code. They run again in
+    // halves, each of which is likely to end in time.
     const wasTooSlow = outcome.end === 'timedOut' && !outcome.hasFailed && outcome.mayHideError === true;
     const hasPassed = (task: Task): boolean => found.get(task)?.values().some(hasFailure) === false;
     const unconfirmed = wasTooSlow && repeats === null && !tasks.every(isWhole) ? tasks.filter(hasPassed) : [];
@@ -270,7 +290,11 @@ export class Scheduler {
     for (const task of this.#handOver(worker, tasks, outcome)) found.delete(task);
     for (const task of this.#retryWithoutResult(batch, found, outcome)) found.delete(task);
     for (const task of all)
-      noteEvidence(task.members, (one) => found.get(task)?.get(one) ?? outcome.results.get(one.test.id), outcome);
+      noteEvidence(
+        task.members,
+        (member) => found.get(task)?.get(member) ?? outcome.results.get(member.test.id),
+        outcome,
+      );
     const results: TestResult[] = [];
     for (const [task, own] of found) {
       if (own === null) continue;
@@ -303,46 +327,54 @@ export class Scheduler {
     return failures;
   }
 
-  /** Fails the run for a reason outside of its batches. As a rule all workers report the same, so one error is enough. */
+  /**
+   * Fails the run for a reason outside of its batches. Only the first error is kept, because all workers usually report
+   * the same one.
+   */
   fail({ pool }: Pick<Worker, 'pool'> & Partial<Worker>, error: string | null): void {
     if (error !== null && this.#errors.length === 0)
       this.#recordError(Math.max(this.#batches.length - 1, 0), pool, error);
   }
 
-  /** Whether it is time for the final check. */
+  /** Returns whether it is time for the final check. */
   needsCheck(): boolean {
     return this.#awaitsCheck && this.open() === 0 && this.lacksOnlyCheck();
   }
 
-  /** Whether a final check is all that is missing for the run to pass. */
+  /** Returns whether a final check is all that is missing for the run to pass. */
   lacksOnlyCheck(): boolean {
     return this.#awaitsCheck && this.#conclusionOfTests() === 'passed';
   }
 
-  /** The results have left nothing to check. */
+  /** Omits the final check, because the results have left nothing to check. */
   skipCheck(): void {
     this.#awaitsCheck = false;
   }
 
-  /** Records a check of the whole run, such as that of its coverage. @param error null if it has passed */
+  /**
+   * Records a check of the whole run, such as that of its coverage.
+   * @param error the failure of the check, or null if it has passed
+   */
   finishCheck({ pool }: Worker, error: string | null): void {
     this.#awaitsCheck = false;
     if (error !== null) this.#recordError(this.#batches.length - 1, pool, error);
   }
 
-  /** The result of the run if it ends now. */
+  /** Returns the result that the run would have if it ended now. */
   conclusion(): Conclusion {
     const ofTests = this.#conclusionOfTests();
     return ofTests === 'passed' && this.#awaitsCheck ? 'incomplete' : ofTests;
   }
 
-  /** The tests that could not be repeated without their quarantined cases, whose failures may therefore hide another. */
+  /**
+   * Returns the tests that could not be repeated without their quarantined cases, whose failures may hide another one.
+   */
   unconfirmedQuarantines(): readonly Test[] {
     const members = [...this.#pools.values()].flatMap((queue) => unconfirmedMembers(queue.members, this.#options));
     return members.map(({ test }) => test);
   }
 
-  /** The results so far. */
+  /** Returns the results so far. */
   report(): Report {
     const pools = [...this.#pools];
     const cases = pools.flatMap(([pool, { members }]) => this.#casesOf(pool, members));
@@ -356,7 +388,7 @@ export class Scheduler {
     return { cases, tests, batches: [...this.#batches] };
   }
 
-  /** The results so far, without the tests that may still run. */
+  /** Returns the results so far, without the tests that may still run. */
   decided(): Pick<Report, 'cases' | 'batches'> {
     const cases = [...this.#pools].flatMap(([pool, { decided }]) => this.#casesOf(pool, decided));
     return { cases, batches: [...this.#batches] };
@@ -378,7 +410,7 @@ export class Scheduler {
     return members.filter((member) => failsInTurns(member, this.#options));
   }
 
-  /** @returns the tasks that are not meant for the device of this worker, and are queued again for another one */
+  /** Queues the tasks again that are not meant for this worker's device but may suit another one, and returns them. */
   #handOver({ pool, deviceType }: Worker, tasks: readonly Task[], { results }: BatchOutcome): readonly Task[] {
     if (deviceType === undefined) return [];
     const queue = this.#queueOf(pool);
@@ -390,7 +422,7 @@ export class Scheduler {
     return waiting;
   }
 
-  /** @returns the tasks whose failures only stand for a missing result, and which are queued again */
+  /** Queues the tasks again whose failures only stand for a missing result, and returns them. */
   #retryWithoutResult(
     { worker, tests }: Batch,
     found: ReadonlyMap<Task, ReadonlyMap<Member, TestResult> | null>,
@@ -419,7 +451,7 @@ export class Scheduler {
     return [...unselected, ...uncompleted];
   }
 
-  /** None of this counts as a failure of these tests. */
+  /** Queues the tasks that have no result again. This does not count as a failure of their tests. */
   #runAgain(batch: Batch, { all, repeats }: RunningBatch, missing: readonly Task[], outcome: BatchOutcome): void {
     const { end, unfinished, results } = outcome;
     const queue = this.#queueOf(batch.worker.pool);
@@ -459,14 +491,20 @@ export class Scheduler {
   }
 }
 
-/** The later a batch or its current unit is already, the longer it is likely to continue. */
+/**
+ * Estimates what a running batch has left to do. The more a batch or its current unit is overdue, the longer it is
+ * likely to continue.
+ */
 function restOf({ tasks, dueMs, progress }: RunningBatch, queue: PoolQueue, now: number): Rest {
   const [currentMs = 0, ...waitingMs] = tasks.slice(progress?.ended).map((task) => queue.expectedMs(task));
   if (progress === null) return { ms: Math.abs(dueMs - now), waitingMs };
   return { ms: waitingMs.reduce((sum, ms) => sum + ms, Math.abs(progress.sinceMs + currentMs - now)), waitingMs };
 }
 
-/** A task that has only accompanied a retry has no recorded run, so it stays due if its result would matter. */
+/**
+ * Decides which tasks must run again because their process may have hidden an error. A task that has only accompanied a
+ * retry has no recorded run, so it stays due if its result would matter.
+ */
 function noteRechecks(ended: readonly Task[], { tasks }: RunningBatch, outcome: BatchOutcome): void {
   const { end, results, mayHideError, hasFailed } = outcome;
   const isInDoubt = mayHideError && (hasFailed ?? (end === 'timedOut' || results.values().some(hasFailure)));
@@ -480,7 +518,10 @@ function noteRechecks(ended: readonly Task[], { tasks }: RunningBatch, outcome: 
   }
 }
 
-/** Omitted cases also stay out of the retries after a recheck, where they would hide its failure again. */
+/**
+ * Returns the tests of a task as the framework is to run them. Omitted cases also stay out of the retries after a
+ * recheck, where they would hide its failure again.
+ */
 function membersToRun({ members, recheck, runsWithSuite }: Task): readonly Member[] {
   if (runsWithSuite) return members.map((member) => ({ ...member, test: { ...member.test, runsWithSuite } }));
   if (recheck !== 'running' && members.every(({ omitted }) => omitted.length === 0)) return members;

@@ -6,13 +6,13 @@ import type { Test, TestResult } from './test.ts';
 
 export interface SimulatedTest extends Test {
   readonly ms: number;
-  /** The probability that one run of it fails. */
+  /** The probability that one run of the test fails. */
   readonly failureRate?: number;
 }
 
 export interface Scenario {
   readonly tests: readonly SimulatedTest[];
-  /** Each is a machine of its own. */
+  /** The number of workers. Each is a machine of its own. */
   readonly workers: number;
   readonly startupMs: number;
   /** Equal seeds give equal failures. */
@@ -21,7 +21,7 @@ export interface Scenario {
 
 export interface Simulated {
   readonly totalMs: number;
-  /** For one run of each test, without any start-up. */
+  /** The lower bound on the time for one run of each test, without any start-up. */
   readonly lowerBoundMs: number;
   readonly report: Report;
 }
@@ -31,7 +31,7 @@ export function simulate(scenario: Scenario, options: Omit<SchedulerOptions, 'te
   const { tests, startupMs } = scenario;
   const scheduler = new Scheduler({ startupMs, ...options, tests });
   const idle = new Set<Worker>(
-    Array.from({ length: scenario.workers }, (_, at) => ({ id: `${at}`, machine: `${at}`, pool: '' })),
+    Array.from({ length: scenario.workers }, (_, index) => ({ id: `${index}`, machine: `${index}`, pool: '' })),
   );
   for (const worker of idle) scheduler.join(worker);
   const run = runnerOf(scenario);
@@ -46,7 +46,7 @@ export function simulate(scenario: Scenario, options: Omit<SchedulerOptions, 'te
     if (wanted === null) return batch;
     const elapsedMs = now - wanted.batch.startMs - startupMs;
     const started = unitsOf(wanted.batch.tests as readonly SimulatedTest[]).filter(
-      (_, at, units) => totalMsOf(units.slice(0, at).flat()) <= elapsedMs,
+      (_, index, units) => totalMsOf(units.slice(0, index).flat()) <= elapsedMs,
     );
     const taken = Math.max(wanted.last + 1 - Math.max(wanted.first, started.length), 0);
     begin(wanted.batch, scheduler.release(wanted.batch, taken, now));
@@ -81,10 +81,13 @@ function totalMsOf(tests: readonly SimulatedTest[]): number {
   return tests.reduce((sum, { ms }) => sum + ms, 0);
 }
 
-/** The total time if each worker gets equally many groups in advance, as with `--shard` of most frameworks. */
+/**
+ * Returns the total time if each worker gets the same number of groups in advance, as with `--shard` of most
+ * frameworks.
+ */
 export function fixedShardsMs({ tests, workers, startupMs }: Scenario): number {
   const groups = [...Map.groupBy(tests, ({ group }) => group).values()];
-  const shards = Map.groupBy(groups, (_, at) => at % workers).values();
+  const shards = Map.groupBy(groups, (_, index) => index % workers).values();
   return Math.max(0, ...shards.map((shard) => shard.flat().reduce((sum, { ms }) => sum + ms, startupMs)));
 }
 

@@ -1,4 +1,4 @@
-/** What a running batch is expected to have left. */
+/** The work that a running batch is expected to have left. */
 export interface Rest {
   readonly ms: number;
   /** The duration of each unit that may not have started. */
@@ -8,14 +8,17 @@ export interface Rest {
 /** How often an idle worker looks for a batch that has become late. */
 export const TAKE_OVER_CHECK_MS = 250;
 
-/** With a margin for wrong estimates. */
+/** Taking over must save this many start-up times. It is above 1 as a margin for wrong estimates. */
 const MIN_STARTUPS = 1.25;
 
-/** How many units an idle worker should take from the end of a batch, so that both end together. */
+/** Returns how many units an idle worker should take from the end of a batch, so that both workers end together. */
 export function unitsToTake({ ms: restMs, waitingMs }: Rest, startupMs: number): number {
-  // The last unit must begin earlier on the idle worker than where it is.
+  // Taking over helps only if the last unit would begin earlier on the idle worker than in its present batch.
   if (restMs - (waitingMs.at(-1) ?? 0) <= MIN_STARTUPS * startupMs) return 0;
   let leftMs = (restMs - startupMs) / 2;
-  const fitting = waitingMs.toReversed().filter((ms) => (leftMs -= ms) >= 0).length;
+  const fitting = waitingMs.toReversed().filter((ms) => {
+    leftMs -= ms;
+    return leftMs >= 0;
+  }).length;
   return Math.min(Math.max(fitting, 1), waitingMs.length);
 }

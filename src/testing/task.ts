@@ -2,59 +2,62 @@ import { durationOf } from './estimates.ts';
 import type { History, Sample, Test, TestResult } from './test.ts';
 import { hasFailure, type Run } from './verdicts.ts';
 
-/** How often a test is repeated without its failed cases. Others may fail then, because they depend on those. */
+/** How often a test is repeated without its failed cases. Each time, other cases that depend on those may fail. */
 const MAX_OMISSIONS = 5;
 
-/** A test in one pool. */
+/** The state of one test in one pool. */
 export interface Member {
   readonly test: Test;
   readonly samples: readonly Sample[];
-  /** Its place in the list of tests. */
+  /** The position of the test in the list of tests. */
   readonly position: number;
   readonly runs: Run[];
   usualMs: number | null;
-  /** For each of its rechecks, the patterns of the cases that had failed just before. */
+  /** For each recheck of the test, the patterns of the cases that had failed just before. */
   readonly omitted: (readonly string[])[];
   /**
-   * `complete`: it has run in a process that can hide no failure. `omittedTooMuch`: the patterns of failed cases have
-   * also matched some that had passed.
+   * What the runs so far prove. `complete`: the test has run in a process that can hide no failure. `omittedTooMuch`:
+   * the patterns of failed cases have also matched some that had passed.
    */
   evidence: 'none' | 'complete' | 'omittedTooMuch';
 }
 
 /** A unit in one pool: tests that are scheduled and retried together. */
 export interface Task {
-  /** In the order of the list. */
+  /** The tests of the unit, in the order of the list. */
   members: readonly [Member, ...Member[]];
-  /** The history of all of them together. */
+  /** The history of all these tests together. */
   readonly samples: readonly Sample[];
-  /** For each of its runs, the batch and whether a test has failed. */
+  /** For each run of the task, its batch and whether a test has failed. */
   readonly runs: { readonly batch: number; readonly hasFailed: boolean }[];
-  /** The machines on which it has not passed. */
+  /** The machines on which the task has failed. */
   readonly failedOn: Set<string>;
   /** The worker of each run that had no result, and was repeated. */
   readonly uncompletedOn: string[];
-  /** Its tests cannot be selected by their names. */
+  /** Whether the whole suite must run, because the tests cannot be selected by their names. */
   runsWithSuite: boolean;
-  /** The types of devices that have got it, and whether it may be meant for them. */
+  /** For each type of device that has received the task, whether the task may be meant for that type. */
   readonly suits: Map<string, boolean>;
-  /** The batch in which it failed first, if other tasks there may have been the cause. */
+  /** The batch in which the task failed first, if other tasks there may have been the cause. */
   neighbours: readonly Task[] | null;
-  /** It has failed with its neighbours, and passed without them. */
+  /** Whether the task has failed with its neighbours, and passed without them. */
   passesAlone: boolean;
-  /** `due`: it has passed in a process whose exit code may hide an error. `running`: it is repeated because of that. */
+  /**
+   * `due`: the task has passed in a process whose exit code may hide an error. `running`: it is being repeated because
+   * of that.
+   */
   recheck: 'none' | 'due' | 'running';
-  /** Its runs that wait in the queue. */
+  /** The number of runs that wait in the queue. */
   queued: number;
-  /** Its runs that are in a batch, which may be waiting. */
+  /** The number of runs that are in a batch, which may itself be waiting. */
   batched: number;
-  /** How often a worker may have started it. */
+  /** How often a worker may have started the task. */
   starts: number;
   retries: number;
   losses: number;
 }
 
-/** The members of each unit, in the order of the list. */
+/** Groups tests into units, and returns the members of each in the order of the list. */
 export function unitsOf(tests: readonly Test[], history: History): readonly Task['members'][] {
   const members = tests.map((test, position): Member => {
     const samples = history(test);
@@ -81,18 +84,23 @@ export function newTask(members: Task['members'], queued: number): Task {
   };
 }
 
-/** Whether a further result is worth recording: it has failed, or has reached cases that no run has. */
+/** Returns whether a further result is worth recording: it has failed, or has more cases than any earlier run. */
 export function addsTo({ runs }: Member, result: TestResult): boolean {
   return hasFailure(result) || runs.every(({ cases }) => cases.length < result.cases.length);
 }
 
-/** The patterns of the cases that have failed in its last run. Empty unless it can run without all of these. */
+/**
+ * Returns the patterns of the cases that failed in a test's last run, or none unless it can run without all of them.
+ */
 export function failedPatterns({ runs }: Member): readonly string[] {
   const patterns = runs.at(-1)?.cases.flatMap(({ status, pattern }) => (status === 'failed' ? [pattern] : [])) ?? [];
   return patterns.every((pattern) => pattern !== undefined) ? patterns : [];
 }
 
-/** If its last run has failed: the members that have passed there, or can run without their failed cases. */
+/**
+ * Returns the tests that can run without the failure of a task's last run: those that passed there, and those whose
+ * failed cases can be omitted. Returns none if that run did not fail.
+ */
 export function besideFailure({ members, runs }: Task): readonly Member[] {
   const hasPassed = (run: Run): boolean => !hasFailure(run) && run.cases.some(({ status }) => status === 'passed');
   if (!runs.at(-1)?.hasFailed) return [];
@@ -101,12 +109,12 @@ export function besideFailure({ members, runs }: Task): readonly Member[] {
   );
 }
 
-/** Leaving out its failed cases has not helped, as when their names differ in each process. */
+/** Returns whether omitting a test's failed cases has not helped, as when their names differ in each process. */
 export function keepsFailing({ omitted }: Member): boolean {
   return omitted.length >= MAX_OMISSIONS;
 }
 
-/** One sample for each earlier run, with the first attempt of each test. */
+/** Returns one sample for each earlier run of a unit, which adds up the first attempts of its tests. */
 function combinedSamples(members: readonly Member[]): readonly Sample[] {
   const runs = new Map<number, Sample>();
   for (const { samples } of members) {

@@ -2,19 +2,23 @@ import type { CaseReport, Verdict } from './report.ts';
 import type { Strategies } from './strategies.ts';
 import { type CaseResult, qualifiedName, type Test, type TestResult } from './test.ts';
 
+/** The result of a test, with the index of the batch that ran it. */
 export interface Run extends TestResult {
   readonly batch: number;
 }
 
 export interface VerdictRules extends Pick<Strategies, 'passes'> {
-  readonly isQuarantined: (test: Test, one: Pick<CaseResult, 'suite' | 'name' | 'execution' | 'pattern'>) => boolean;
+  readonly isQuarantined: (
+    test: Test,
+    testCase: Pick<CaseResult, 'suite' | 'name' | 'execution' | 'pattern'>,
+  ) => boolean;
 }
 
 export function isWhollyQuarantined(test: Test, { isQuarantined }: VerdictRules): boolean {
   return isQuarantined(test, { suite: test.suite, name: test.id });
 }
 
-/** Each case of a test once, with its attempts from all runs. */
+/** Returns each case of a test once, with its verdict and its attempts from all runs. */
 export function judge(test: Test, pool: string, runs: readonly Run[], rules: VerdictRules): readonly CaseReport[] {
   const common = { test: test.id, pool };
   if (runs.length === 0)
@@ -22,21 +26,25 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
   const byName = runs.map((run) => ({
     run,
     cases: new Map(
-      numberRepeated(namedAsBefore(run.cases, runs[0]?.cases ?? [])).map((one) => [qualifiedName(one), one]),
+      numberRepeated(namedAsBefore(run.cases, runs[0]?.cases ?? [])).map((testCase) => [
+        qualifiedName(testCase),
+        testCase,
+      ]),
     ),
   }));
   // If a crash hides the other cases of a file, only the quarantine of the whole file excuses it.
   const hidesCases = test.name === null && runs.every(({ cases }) => cases.every(({ outside }) => outside));
   const all = new Map(byName.flatMap(({ cases }) => [...cases]));
-  const judged = Array.from(all, ([key, one]): CaseReport => {
+  const judged = Array.from(all, ([key, testCase]): CaseReport => {
     // Failed cases may have hidden a failure outside of them, which appears only in a later run.
     const first = byName.findIndex(({ cases }) => cases.has(key));
-    const relevant = byName.filter(({ run }, at) => at >= first || !run.cases.some(({ pattern }) => pattern));
-    const attempts = relevant.flatMap(({ run, cases }) => attemptIn(test, run, cases.get(key), one));
+    const relevant = byName.filter(({ run }, index) => index >= first || !run.cases.some(({ pattern }) => pattern));
+    const attempts = relevant.flatMap(({ run, cases }) => attemptIn(test, run, cases.get(key), testCase));
     const verdict = verdictOf(attempts, rules.passes);
-    const { suite, name, file, selector, outside } = one;
-    const owner = ownerOf(one, test);
-    const isExcused = verdict === 'failed' && rules.isQuarantined(owner, hidesCases ? { ...one, name: test.id } : one);
+    const { suite, name, file, selector, outside } = testCase;
+    const owner = ownerOf(testCase, test);
+    const isExcused =
+      verdict === 'failed' && rules.isQuarantined(owner, hidesCases ? { ...testCase, name: test.id } : testCase);
     return {
       ...common,
       suite,
@@ -48,12 +56,12 @@ export function judge(test: Test, pool: string, runs: readonly Run[], rules: Ver
       attempts,
     };
   });
-  const isSummary = (one: CaseReport): boolean => all.get(qualifiedName(one))?.isSummary === true;
-  const verdicts = new Set(judged.filter((one) => !isSummary(one)).map(({ verdict }) => verdict));
-  return judged.filter((one) => !isSummary(one) || !verdicts.has(one.verdict));
+  const isSummary = (report: CaseReport): boolean => all.get(qualifiedName(report))?.isSummary === true;
+  const verdicts = new Set(judged.filter((report) => !isSummary(report)).map(({ verdict }) => verdict));
+  return judged.filter((report) => !isSummary(report) || !verdicts.has(report.verdict));
 }
 
-/** The test whose quarantine excuses a case. As a rule, that is the one that reports it. */
+/** Returns the test whose quarantine excuses a case. That is usually the test that reports the case. */
 function ownerOf({ suite, name, origin, outside }: CaseResult, test: Test): Test {
   if (origin !== undefined) return { id: origin, group: origin, suite, name: null };
   // A failure of a whole suite, such as a package that does not compile, is not that of the test that reports it.
@@ -61,20 +69,26 @@ function ownerOf({ suite, name, origin, outside }: CaseResult, test: Test): Test
 }
 
 /**
- * A case whose name differs in each run would count once for each. It is known by its position, but only if its status
- * is the same, so that no other case can excuse its failure.
+ * Gives renamed cases the names that they had before, because a case whose name differs in each run would count once
+ * for each. A case is recognised by its position, but only if its status is the same, so that no other case can excuse
+ * its failure.
  */
 function namedAsBefore(cases: readonly CaseResult[], before: readonly CaseResult[]): readonly CaseResult[] {
   if (cases === before || cases.length !== before.length) return cases;
   const common = new Set(cases.map(qualifiedName)).intersection(new Set(before.map(qualifiedName)));
-  return cases.map((one, at) => {
-    const old = before[at] ?? one;
-    const isRenamed = [one, old].every((either) => !either.outside && !common.has(qualifiedName(either)));
-    return isRenamed && old.suite === one.suite && old.status === one.status ? { ...one, name: old.name } : one;
+  return cases.map((current, index) => {
+    const old = before[index] ?? current;
+    const isRenamed = [current, old].every((either) => !either.outside && !common.has(qualifiedName(either)));
+    return isRenamed && old.suite === current.suite && old.status === current.status
+      ? { ...current, name: old.name }
+      : current;
   });
 }
 
-/** A failure outside of the cases has passed in a run that has reached the cases, and reports no such failure. */
+/**
+ * Returns the attempt of a case in one run, or none if the run did not have it. A failure outside of the cases counts
+ * as passed in a run that has reached the cases and reports no such failure.
+ */
 function attemptIn(
   test: Test,
   { batch, cases }: Run,
@@ -83,12 +97,12 @@ function attemptIn(
 ): CaseReport['attempts'] {
   if (found === undefined) {
     // A crash or a hang may lie in any execution.
-    const comparable = cases.filter((one) =>
-      execution === undefined ? isSummary || !one.isPartial : one.execution === execution,
+    const comparable = cases.filter((other) =>
+      execution === undefined ? isSummary || !other.isPartial : other.execution === execution,
     );
     // A test with a random parameter has another name in each run, and so has not been repeated.
     const hasReached = outside && comparable.some(({ name }) => name.includes(test.name ?? ''));
-    return hasReached && !cases.some((one) => one.outside) ? [{ status: 'passed', ms: 0, batch }] : [];
+    return hasReached && !cases.some((other) => other.outside) ? [{ status: 'passed', ms: 0, batch }] : [];
   }
   const { status, ms, message, output, attachments } = found;
   return [
@@ -106,17 +120,17 @@ export function hasFailure({ cases }: TestResult): boolean {
   return cases.some(({ status }) => status === 'failed');
 }
 
-/** The second case with a name becomes `name (2)`, so that it is not mistaken for a retry of the first. */
+/** Numbers repeated names. The second case with a name becomes `name (2)`, so that it is not mistaken for a retry. */
 export function numberRepeated<Case extends Pick<CaseResult, 'suite' | 'name'>>(
   cases: readonly Case[],
 ): readonly Case[] {
   const taken = new Set(cases.map(qualifiedName));
   const counts = new Map<string, number>();
-  return cases.map((one) => {
-    const key = qualifiedName(one);
+  return cases.map((testCase) => {
+    const key = qualifiedName(testCase);
     let count = (counts.get(key) ?? 0) + 1;
     while (count > 1 && taken.has(`${key} (${count})`)) count += 1;
     counts.set(key, count);
-    return count === 1 ? one : { ...one, name: `${one.name} (${count})` };
+    return count === 1 ? testCase : { ...testCase, name: `${testCase.name} (${count})` };
   });
 }
