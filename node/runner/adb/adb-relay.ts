@@ -26,24 +26,26 @@ const CLEAN_UP_MS = 30_000;
 /** The end of the attempt is reported only afterwards, so a device that hangs gets little time. */
 const REMOVE_MAPPINGS_MS = 5_000;
 
+/** The port through which one attempt reaches its Android devices, and no others. */
 export interface AdbRelay {
-  /** With `adbPort`, and the variables that lead there. */
+  /** The assignment with `adbPort` added, and with the environment variables that point adb to the relay. */
   readonly assignment: Assignment;
   /**
-   * Lets the job use `forward` and `reverse`. To be called before it starts.
-   * @param folder that of the attempt
+   * Lets the job use `adb forward` and `adb reverse`. It must be called before the job starts.
+   * @param folder the folder of the attempt
    */
   useNetwork(network: NetworkOfJob, folder: string): void;
   /**
-   * Also ends all connections, so that nothing of the attempt keeps its devices.
-   * @param done called once the next attempt may have them
+   * Closes the port and all its connections, so that nothing of the attempt keeps using the devices.
+   * @param done called once the next attempt may use the devices
    */
   close(done?: () => void): void;
 }
 
 /**
- * Opens the port through which one attempt reaches its Android devices. An adb server gives each client all devices.
- * @returns null if the attempt needs none
+ * Opens the port through which one attempt reaches its Android devices. The relay is needed because an adb server gives
+ * each client all devices.
+ * @returns null if the attempt needs no relay
  * @throws a system error
  */
 export function openAdbRelay(
@@ -119,13 +121,14 @@ export function openAdbRelay(
       mappings = openJobMappings(network, { devices, relayPort, folder, user: assignment.user, signal: closed.signal });
     },
     close(done = () => {}) {
-      const used = closed.signal.aborted ? [] : devices.filter((one) => recordedAtStart.has(one) || cleanUps.has(one));
+      const wasUsed = (device: AndroidDevice): boolean => recordedAtStart.has(device) || cleanUps.has(device);
+      const used = closed.signal.aborted ? [] : devices.filter(wasUsed);
       closed.abort();
       server.close();
       for (const client of clients) client.destroy();
       void Promise.allSettled([...recordedAtStart.values(), ...cleanUps.values()])
         .then(() => Promise.all(used.map((device) => removeOwnMappings(logger, device, recordFolder))))
-        .then(() => Promise.all(uses.splice(0).map((use) => giveBack(logger, ...use))))
+        .then(() => Promise.all(uses.splice(0).map((use) => releaseDevice(logger, ...use))))
         .finally(done);
     },
   };
@@ -137,11 +140,16 @@ function toAndroidDevice({ env, hardware }: Device): AndroidDevice {
   return { serial, server, hardware: hardware ?? `${serial}@${server}` };
 }
 
+/** Resolves with whether the work has succeeded. */
 function succeeds(work: Promise<void>): Promise<boolean> {
+  // The error is not lost: after a failure, `prepare` repeats the work and reports its error.
   return work.then(() => true).catch(() => false);
 }
 
-/** After a failure or a crash, the next job removes them before it uses the device. */
+/**
+ * Removes the forwards and reverses that the job has added. After a failure or a crash, the next job removes them
+ * before it uses the device.
+ */
 async function removeOwnMappings(logger: Logger, device: AndroidDevice, recordFolder: string): Promise<void> {
   try {
     await removeAddedMappings(device, recordFolder, AbortSignal.timeout(REMOVE_MAPPINGS_MS));
@@ -150,7 +158,7 @@ async function removeOwnMappings(logger: Logger, device: AndroidDevice, recordFo
   }
 }
 
-async function giveBack(logger: Logger, device: AndroidDevice, endUse: EndUse): Promise<void> {
+async function releaseDevice(logger: Logger, device: AndroidDevice, endUse: EndUse): Promise<void> {
   try {
     // The apps of a cancelled test run may still be writing files.
     await removeApps(device, AbortSignal.timeout(CLEAN_UP_MS));
@@ -160,7 +168,10 @@ async function giveBack(logger: Logger, device: AndroidDevice, endUse: EndUse): 
   }
 }
 
-/** A job that can reach a declared device by itself may use `adb connect` or its own server, which a relay would prevent. */
+/**
+ * Returns whether the job must reach the device through a relay. A job that can reach a declared device directly gets
+ * none, because a relay would prevent it from using `adb connect` or its own server.
+ */
 function needsRelay({ spec, isolation = 'process' }: Assignment, { env, hardware }: Device): boolean {
   const isDeclared = hardware === undefined;
   if (!isDeclared) return true;
@@ -170,7 +181,10 @@ function needsRelay({ spec, isolation = 'process' }: Assignment, { env, hardware
   return !isRemoteDevice(env) || env['ADB_SERVER_SOCKET'] !== undefined;
 }
 
-/** Nothing examines declared devices before a job gets them. @throws AdbFailure */
+/**
+ * Checks that no declared device is exposed. Unlike discovered devices, these are not examined before a job gets them.
+ * @throws AdbFailure
+ */
 async function requireGuarded(devices: readonly Device[]): Promise<void> {
   for (const { env } of devices.filter(({ hardware }) => hardware === undefined)) {
     const exposure = await findExposure(env, new Map());
@@ -180,8 +194,8 @@ async function requireGuarded(devices: readonly Device[]): Promise<void> {
 }
 
 /**
- * Removes what an earlier test run has left, however long that takes.
- * @param signal stops it with the attempt, so that it cannot remove the apps of the next one
+ * Removes the apps that an earlier test run has left, however long that takes.
+ * @param signal stops the removal when the attempt ends, so that it cannot remove the apps of the next attempt
  */
 async function removeApps({ server, serial }: AndroidDevice, signal: AbortSignal): Promise<void> {
   const connection = await requestFrom(server, `host:transport:${serial}`, signal);

@@ -1,9 +1,11 @@
 /**
- * The requests that a job may send, after `smart_socket_enqueue`, `handle_host_request` and `daemon_service_to_fd` in
- * adb's source. The server reads a serial number as a pattern, such as `model:Pixel`, and reuses transport ids after a
- * restart. So a job's `Selector` only chooses among its own devices, and is never sent on.
+ * Classifies the requests that a job may send, following `smart_socket_enqueue`, `handle_host_request` and
+ * `daemon_service_to_fd` in adb's source. The server reads a serial number as a pattern, such as `model:Pixel`, and
+ * reuses transport ids after a restart. So a job's `Selector` only chooses among the job's own devices, and is never
+ * passed to the server.
  */
 
+/** How a request names its device. */
 export type Selector =
   | { readonly by: 'serial'; readonly serial: string }
   | { readonly by: 'id'; readonly id: string }
@@ -26,7 +28,7 @@ export type MappingCommand =
 export type AdbRequest =
   | { readonly kind: 'aboutServer' | 'list' | 'track'; readonly command: string }
   | { readonly kind: 'aboutDevice'; readonly command: string; readonly selector: Selector }
-  /** The next request is for that device. `tport` answers with its transport id. */
+  /** Selects the device for the next request. `tport` answers with the device's transport id. */
   | { readonly kind: 'switch'; readonly command: 'transport' | 'tport:serial'; readonly selector: Selector }
   /** The rest of the connection belongs to this service of the device. */
   | { readonly kind: 'service'; readonly command: string }
@@ -100,7 +102,10 @@ function isDeviceSocket(socket: string): boolean {
   return DEVICE_SOCKET.test(socket);
 }
 
-/** @param socket such as `tcp:8080` */
+/**
+ * Returns the port of a TCP socket in adb's notation, such as `tcp:8080`.
+ * @param socket such as `tcp:8080`
+ */
 export function portOf(socket: string): number {
   return Number(socket.slice('tcp:'.length));
 }

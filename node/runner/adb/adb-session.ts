@@ -8,25 +8,26 @@ import { connectOptions } from './adb-variables.ts';
 
 export interface AndroidDevice {
   readonly serial: string;
-  /** Identifies it, however it is connected. */
+  /** The identity of the device, which does not depend on how it is connected. */
   readonly hardware: string;
-  /** A result of `adbServerOf`. */
+  /** The address of the device's adb server, as `adbServerOf` returns it. */
   readonly server: string;
 }
 
+/** The devices and operations that the relay offers to the connections of one job. */
 export interface AdbAccess {
-  /** At least one. */
+  /** The job's devices, of which there is at least one. */
   readonly devices: readonly AndroidDevice[];
-  /** Must succeed before a service of the device starts. */
+  /** Cleans up after earlier jobs. It must succeed before a service of the device starts. */
   readonly prepare: (device: AndroidDevice) => Promise<void>;
-  /** As `JobForwards.answer`. */
+  /** Carries out a command of `adb forward`, and returns the answer. See `JobForwards.answer`. */
   readonly forward: (command: MappingCommand, findSerial: () => Promise<string>) => Promise<string>;
-  /** As `JobReverses.answer`. */
+  /** Carries out a command of `adb reverse`, and returns the answer. See `JobReverses.answer`. */
   readonly reverse: (command: MappingCommand, device: AndroidDevice) => Promise<string>;
 }
 
 const REFUSAL = 'Quorate refuses this request, because it could reach more than the devices of this job';
-/** Clients would use these instead of the requests that the relay knows. */
+/** The features that the relay hides, because clients would use them instead of the requests that it knows. */
 const HIDDEN_FEATURES = new Set(['devicetracker_proto_format', 'server_status', 'track_mdns']);
 /** The largest packet of devices before Android 7, which lack the feature `shell_v2`. */
 export const OLD_PACKET_BYTES = 4096;
@@ -34,7 +35,11 @@ const TRANSPORT_ID_BYTES = 8;
 /** The serial numbers of emulators and of devices in the network. */
 const NOT_USB = /^emulator-|:|\._tcp/;
 
-/** @param signal closes the connection @throws AdbFailure or a system error */
+/**
+ * Connects to an adb server, sends a request, and returns the connection once the server has accepted the request.
+ * @param signal closes the connection
+ * @throws AdbFailure or a system error
+ */
 export async function requestFrom(server: string, request: string, signal: AbortSignal): Promise<AdbConnection> {
   let connection: AdbConnection;
   try {
@@ -75,9 +80,10 @@ export class AdbSession {
     await (this.#input ?? this.#copyInput(null));
   }
 
-  /** Reads all that the job still sends, also if the server no longer accepts it. */
+  /** Copies the job's input to the server, or discards it if `server` is null. */
   async #copyInput(server: AdbConnection | null): Promise<void> {
     try {
+      // A failed write is ignored, because the job's input must be read even if the server no longer accepts it.
       for await (const bytes of this.#client.bytes.rest()) await server?.write(bytes).catch(() => {});
       server?.socket.end();
     } catch {
@@ -100,15 +106,18 @@ export class AdbSession {
       return await this.#client.write(await this.#access.reverse(request.mapping, device));
     }
     if (request.kind !== 'service') return await this.#answer(request, [device]);
-    // These repair a device that has no working shell.
+    // Rebooting and sideloading repair a device that has no working shell, so they must not depend on `prepare`.
     if (!/^(?:reboot|sideload)/.test(request.command)) await this.#access.prepare(device);
     if (request.command.length >= OLD_PACKET_BYTES) await this.#requireLargePackets(device);
     await server.request(request.command);
     this.#input = this.#copyInput(server);
-    await this.#passOn(server);
+    await this.#relayOutput(server);
   }
 
-  /** The server, which other jobs use too, aborts if a request does not fit into one packet. */
+  /**
+   * Refuses a device that has only small packets. The server, which other jobs use too, aborts if a request does not
+   * fit into one packet.
+   */
   async #requireLargePackets({ server, serial }: AndroidDevice): Promise<void> {
     const features = await (await this.#request(server, `host-serial:${serial}:features`)).readMessage();
     if (!features.split(',').includes('shell_v2')) throw new AdbFailure('the command is too long for this device');
@@ -165,18 +174,20 @@ export class AdbSession {
     if (awaitsEnd && selected.length === 0) return await this.#client.write('OKAYOKAY');
     const { server, serial } = onlyOne(selected, selector);
     const target = awaitsEnd ? `transport-id:${selector.id}` : `serial:${serial}`;
-    await this.#passOn(await this.#request(server, `host-${target}:${command}`));
+    await this.#relayOutput(await this.#request(server, `host-${target}:${command}`));
   }
 
   async #select(selector: Selector, devices: readonly AndroidDevice[]): Promise<readonly AndroidDevice[]> {
     if (selector.by === 'serial') return devices.filter(({ serial }) => serial === selector.serial);
-    if (selector.by === 'type')
-      return devices.filter(({ serial }) => ['any', NOT_USB.test(serial) ? 'local' : 'usb'].includes(selector.type));
+    if (selector.by === 'type') {
+      const typeOf = (serial: string): string => (NOT_USB.test(serial) ? 'local' : 'usb');
+      return devices.filter(({ serial }) => selector.type === 'any' || selector.type === typeOf(serial));
+    }
     const lines = await this.#list('devices-l', devices);
     return devices.filter((_, index) => lines[index]?.endsWith(` transport_id:${selector.id}\n`));
   }
 
-  /** The lines about each device. Devices may have different servers. */
+  /** Returns, for each device, the lines about it in its server's list. Devices may have different servers. */
   async #list(command: string, devices: readonly AndroidDevice[]): Promise<readonly string[]> {
     const lists = new Map<string, string>();
     for (const server of serversOf(devices)) {
@@ -201,12 +212,14 @@ export class AdbSession {
         await this.#client.write(adbMessage(list));
       }
     });
+    // The loops end only by failing, which they do when either side closes its connection.
     await Promise.all(following).catch(() => {});
   }
 
-  /** A failure only closes the connection, because the job would read its description as data. */
-  async #passOn(server: AdbConnection): Promise<void> {
+  /** Accepts the job's request, and copies the rest of the server's output to the job. */
+  async #relayOutput(server: AdbConnection): Promise<void> {
     await this.#client.write('OKAY');
+    // A failure only closes the connection, because the job would read its description as data.
     await pipeline(server.bytes.rest(), this.#client.socket, { end: false }).catch(() => {});
   }
 
@@ -215,7 +228,10 @@ export class AdbSession {
   }
 }
 
-/** @throws AdbFailure in the words of the server, which tools recognise */
+/**
+ * Returns the only device in the list.
+ * @throws AdbFailure in the words of the server, which tools recognise
+ */
 function onlyOne([device, another]: readonly AndroidDevice[], selector: Selector): AndroidDevice {
   if (another !== undefined) throw new AdbFailure('more than one device/emulator');
   if (device !== undefined) return device;
@@ -226,7 +242,10 @@ function serversOf(devices: readonly AndroidDevice[]): ReadonlySet<string> {
   return new Set(devices.map(({ server }) => server));
 }
 
-/** @param lists the answer of each server, whose lines begin with a serial number */
+/**
+ * Returns, for each device, the lines that describe it.
+ * @param lists the answer of each server, whose lines begin with a serial number
+ */
 function linesAbout(devices: readonly AndroidDevice[], lists: ReadonlyMap<string, string>): readonly string[] {
   return devices.map(({ server, serial }) => {
     const lines = lists.get(server)?.split(/(?<=\n)/) ?? [];

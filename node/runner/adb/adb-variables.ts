@@ -6,7 +6,10 @@ import { AdbFailure } from '../../platform/net/adb-connection.ts';
 export const LOOPBACK = '127.0.0.1';
 export const DEFAULT_ADB_PORT = 5037;
 
-/** The variables that lead adb and ddmlib to a port. Since they name a host, adb never starts a server of its own. */
+/**
+ * Returns the variables that point adb and ddmlib to a port. Since they name a host, adb never starts a server of its
+ * own.
+ */
 export function adbVariables(port: number): Device['env'] {
   return {
     ADB_SERVER_SOCKET: `tcp:${LOOPBACK}:${port}`,
@@ -15,18 +18,18 @@ export function adbVariables(port: number): Device['env'] {
   };
 }
 
-/** The server that adb would use with these variables, in the notation of `adb -L`. */
+/** Returns the server that adb would use with these variables, in the notation of `adb -L`. */
 export function adbServerOf(env: Device['env']): string {
   const { ANDROID_ADB_SERVER_ADDRESS: host = LOOPBACK, ANDROID_ADB_SERVER_PORT: port = DEFAULT_ADB_PORT } = env;
   return env['ADB_SERVER_SOCKET']?.replace(/^tcp:(?=\d+$)/, `tcp:${LOOPBACK}:`) ?? `tcp:${host}:${port}`;
 }
 
-/** Whether that server listens on the network, where jobs need no relay to reach it. */
+/** Returns whether these variables name an adb server on the network, which jobs can reach without a relay. */
 export function hasRemoteServer(env: Device['env']): boolean {
   return isRemote(/^tcp:(.+)$/.exec(adbServerOf(env))?.[1] ?? '');
 }
 
-/** The same for the device itself. Its serial number is then an address, or a name in mDNS. */
+/** Returns whether the device is on the network. Its serial number is then an address, or a name in mDNS. */
 export function isRemoteDevice({ ANDROID_SERIAL: serial = '' }: Device['env']): boolean {
   return isRemote(serial) || serial.includes('._adb');
 }
@@ -36,7 +39,11 @@ function isRemote(text: string): boolean {
   return address !== null && !isLoopback(address.host);
 }
 
-/** @param server a result of `adbServerOf` @throws AdbFailure */
+/**
+ * Returns the options with which `connect` reaches an adb server.
+ * @param server a result of `adbServerOf`
+ * @throws AdbFailure
+ */
 export function connectOptions(server: string): NetConnectOpts {
   const [, kind, place = ''] = /^(\w+):(.+)$/.exec(server) ?? [];
   if (kind === 'local' || kind === 'localfilesystem') return { path: place };

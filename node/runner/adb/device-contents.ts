@@ -4,7 +4,10 @@ import { AdbFailure } from '../../platform/net/adb-connection.ts';
 import { readAtMost } from '../../platform/streams/byte-reader.ts';
 import { type AndroidDevice, OLD_PACKET_BYTES, requestFrom } from './adb-session.ts';
 
-/** Has `package:NAME` for each app, and the path of each file and folder. That of a folder ends with a slash. */
+/**
+ * The names of what a device contains: `package:NAME` for each app, and the path of each file and folder. The path of a
+ * folder ends with a slash.
+ */
 export type Contents = ReadonlySet<string>;
 
 const APP = 'package:';
@@ -12,12 +15,15 @@ const LISTING_BYTES = 8 * 2 ** 20;
 /** `find` fails if a folder disappears meanwhile. */
 const LISTING_TRIES = 3;
 const COMMAND_BYTES = OLD_PACKET_BYTES - 'exec:\0'.length;
-/** No path contains two slashes in a row. */
+/**
+ * The separator between the sections of a listing. It cannot be part of a path, which never has two slashes in a row.
+ */
 const SECTION = '//QUORATE//';
 
 /**
- * Without the folder Android, the storage is not mounted yet. The system removes Android/data with each app.
- * `-u` adds apps of which only the data is left, and the shell may not list the apps of a work profile.
+ * The script that lists apps, folders and files. If the folder Android is missing, the storage is not mounted yet.
+ * Android/data is skipped, because the system removes its contents with each app. `-u` adds apps of which only the data
+ * is left, and `--user 0` is needed because the shell may not list the apps of a work profile.
  */
 const LIST = `storage=\${EXTERNAL_STORAGE:-/sdcard}/
 list() {
@@ -33,10 +39,14 @@ export function isFolder(name: string): boolean {
   return name.endsWith('/');
 }
 
-/** @returns null if there is no complete list, for any reason */
+/**
+ * Returns the apps and shared files of a device, or null if no complete list could be read, for any reason.
+ * @returns null if there is no complete list, for any reason
+ */
 export async function listContents(device: AndroidDevice, signal: AbortSignal): Promise<Contents | null> {
   const pathsIn = (section: string): string[] => section.split('\0').slice(0, -1);
   for (let tries = 0; tries < LISTING_TRIES; tries++) {
+    // A failed command counts as an incomplete list, and is tried again.
     const output = await run(device, LIST, signal).catch(() => '');
     const [packages = '', folders = '', files = '', end] = output.split(`${SECTION}\n`);
     const apps: readonly string[] = packages.match(/^package:\S+$/gm) ?? [];
@@ -46,7 +56,10 @@ export async function listContents(device: AndroidDevice, signal: AbortSignal): 
   return null;
 }
 
-/** Also clears logcat. A folder is removed only if it is then empty. Failures show in the next list. */
+/**
+ * Removes the named apps and files, and clears logcat. A folder is removed only if it is empty by then. A failed
+ * removal is not reported, but shows in the next list.
+ */
 export async function removeContents(
   device: AndroidDevice,
   names: readonly string[],

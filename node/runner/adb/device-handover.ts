@@ -15,34 +15,41 @@ const RETRY_REMOVAL_MS = 5 * 60_000;
 interface DeviceUse {
   readonly device: AndroidDevice;
   readonly project: string;
-  /** It is on the machine, where an isolated job cannot change it. */
+  /** The file of the `DeviceRecord`. It is stored on the machine, where an isolated job cannot change it. */
   readonly recordFile: string;
 }
 
 interface DeviceRecord {
-  /** The last one that used the device. */
+  /** The last project that used the device. */
   readonly project: string;
-  /** What appeared while its jobs held the device. Nothing else is ever removed. */
+  /** The names that appeared while the project's jobs held the device. Nothing else is ever removed. */
   readonly added: readonly string[];
-  /** What may belong to the project or to the operator. */
+  /** The names that may belong either to the project or to the operator. */
   readonly unclear: readonly string[];
   /** Whether a job has had the device since `contents` were listed. */
   readonly wasUsed: boolean;
   readonly contents: readonly string[];
-  /** When the device refused another project. Absent: it has not since its last use. */
+  /** The time at which the device refused another project. It is absent if that has not happened since the last use. */
   readonly refusedAt?: number;
 }
 
 type Owner = 'job' | 'operator' | 'unknown';
 
-/** Records what the job has added. Call it as soon as the job has ended. @throws AdbFailure or a system error */
+/**
+ * Records what the job has added. Call it as soon as the job has ended.
+ * @throws AdbFailure or a system error
+ */
 export type EndUse = (signal: AbortSignal) => Promise<void>;
 
 export function recordFileOf(folder: string, { hardware }: Pick<AndroidDevice, 'hardware'>): string {
   return join(folder, `${encodeURIComponent(hardware)}.json`);
 }
 
-/** Must succeed before a job uses the device. @throws AdbFailure or a system error */
+/**
+ * Prepares a device for a job, and removes what another project has left on it. It must succeed before the job uses the
+ * device.
+ * @throws AdbFailure or a system error
+ */
 export async function beginUse(use: DeviceUse, signal: AbortSignal): Promise<EndUse> {
   const { device, project, recordFile } = use;
   let record = (await readRecord(recordFile)) ?? { project, added: [], unclear: [], wasUsed: false, contents: [] };
@@ -61,18 +68,24 @@ export async function beginUse(use: DeviceUse, signal: AbortSignal): Promise<End
   };
 }
 
-/** An app that a job has left can still write files. */
+/** Returns who owns what has appeared between two jobs. An app that a job has left can still write files. */
 function ownerBetweenJobs({ wasUsed, added, unclear }: DeviceRecord): Owner {
   return wasUsed || added.some(isApp) || unclear.some(isApp) ? 'unknown' : 'operator';
 }
 
-/** If a file of the operator is gone, any new one may be that file under another name. */
+/**
+ * Returns who owns what has appeared during a job. If a file of the operator is gone, any new file may be that one
+ * under another name.
+ */
 function ownerDuringJob({ contents, added }: DeviceRecord, after: Contents): Owner {
   const gone = new Set(contents).difference(new Set(added)).difference(after);
   return gone.values().every((name) => isApp(name) || isFolder(name)) ? 'job' : 'unknown';
 }
 
-/** @param owner of all that the record does not have yet */
+/**
+ * Returns the record with the current contents of the device.
+ * @param owner the owner of all names that are not in the record yet
+ */
 function update(record: DeviceRecord, contents: Contents, owner: Owner): DeviceRecord {
   const appeared = [...contents.difference(new Set(record.contents))];
   const exists = (name: string): boolean => contents.has(name);
@@ -85,7 +98,10 @@ function update(record: DeviceRecord, contents: Contents, owner: Owner): DeviceR
   };
 }
 
-/** Removes what the recorded project has added. @throws AdbFailure if something of it may remain */
+/**
+ * Removes what the recorded project has added.
+ * @throws AdbFailure if something of it may remain
+ */
 async function handOver(use: DeviceUse, record: DeviceRecord, signal: AbortSignal): Promise<DeviceRecord> {
   const { device, project } = use;
   await removeContents(device, record.added, signal);
@@ -94,7 +110,7 @@ async function handOver(use: DeviceUse, record: DeviceRecord, signal: AbortSigna
   const left = update(record, contents, ownerBetweenJobs(record));
   // A folder stays if the operator has put files into it.
   if (left.unclear.length === 0 && left.added.every(isFolder)) return { ...left, project, added: [] };
-  // The next project must not see their names either.
+  // The message lists no apps or files, because the next project must not see their names either.
   const message = `${device.serial} may still have apps or files of another project; see ${DEVICE_SET_UP}`;
   throw await refuse(use, left, new AdbFailure(message));
 }
@@ -106,7 +122,7 @@ async function refuse({ recordFile }: DeviceUse, record: DeviceRecord, failure: 
 }
 
 /**
- * The last project of a device, if its record gives a reason to expect that `beginUse` refuses all others.
+ * Returns the last project of a device if its record suggests that `beginUse` refuses all others, and otherwise null.
  * @throws AdbFailure or a system error
  */
 export async function suspectLeftovers(recordFile: string, use: 'held' | 'free'): Promise<string | null> {
@@ -116,7 +132,10 @@ export async function suspectLeftovers(recordFile: string, use: 'held' | 'free')
   return wasInterrupted || record.unclear.length > 0 || record.refusedAt !== undefined ? record.project : null;
 }
 
-/** Whether `beginUse` would refuse another project now. Nothing is changed. @throws AdbFailure or a system error */
+/**
+ * Returns whether `beginUse` would refuse another project now, without changing anything.
+ * @throws AdbFailure or a system error
+ */
 export async function wouldRefuse(device: AndroidDevice, recordFile: string, signal: AbortSignal): Promise<boolean> {
   const record = await readRecord(recordFile);
   if (record === null) return false;
@@ -134,7 +153,7 @@ function cannotList({ serial }: AndroidDevice): AdbFailure {
 async function readRecord(file: string): Promise<DeviceRecord | null> {
   const bytes = await readIfPresent(file);
   if (bytes === null) return null;
-  // Operators edit it by hand.
+  // Operators edit the record by hand, so it may be invalid.
   const record = parseJsonOrNull(bytes.toString('latin1')) as DeviceRecord | null;
   if ([record?.added, record?.unclear, record?.contents].every(Array.isArray)) return record;
   throw new AdbFailure(`the device record ${basename(file)} is invalid JSON, or lacks a list; see ${DEVICE_SET_UP}`);

@@ -21,7 +21,7 @@ interface Mapping {
 /** The device has answered, but lacks the service or has refused the command. */
 class RefusedByDevice extends AdbFailure {}
 
-/** A status and the longest message. */
+/** The size of the largest answer: a status, a length and the longest message. */
 const ANSWER_BYTES = 8 + 0xff_ff;
 const MAPPING = /^(\S+) (\S+) (\S+)$/gm;
 
@@ -43,7 +43,11 @@ export class DeviceReverses {
     return parseMappings((await this.#ask('list-forward')).slice(adbMessage('').length));
   }
 
-  /** @returns what follows the device's `OKAY`: a message with the port, or nothing */
+  /**
+   * Sends a command that changes the reverses, and returns what follows the device's `OKAY`: a message with the port,
+   * or nothing.
+   * @returns what follows the device's `OKAY`: a message with the port, or nothing
+   */
   async change(command: string): Promise<string> {
     const answer = await this.#ask(command);
     if (answer.startsWith('OKAY')) return answer.slice('OKAY'.length);
@@ -58,7 +62,7 @@ export class DeviceReverses {
     await this.#ask(`killforward:pin:${target}`);
   }
 
-  /** Unlike `killforward-all`, this leaves the pins. */
+  /** Removes all reverses one by one. Unlike `killforward-all`, this leaves the pins. */
   async removeEach(): Promise<void> {
     for (const { from } of await this.list()) await this.#ask(`killforward:${from}`);
   }
@@ -71,7 +75,10 @@ export class DeviceReverses {
     else for (const { to } of unwanted) await this.unpin(to);
   }
 
-  /** @returns all that the device answers */
+  /**
+   * Sends a `reverse:` command, and returns the device's whole answer.
+   * @returns all that the device answers
+   */
   async #ask(command: string): Promise<string> {
     const { server, serial } = this.#device;
     const connection = await requestFrom(server, `host:transport:${serial}`, this.#signal);
@@ -87,7 +94,10 @@ export class DeviceReverses {
   }
 }
 
-/** One line for each forward and reverse of a device. @throws AdbFailure or a system error */
+/**
+ * Returns one line for each forward and reverse of a device.
+ * @throws AdbFailure or a system error
+ */
 export async function describeMappings(device: AndroidDevice, signal: AbortSignal): Promise<readonly string[]> {
   const forwards = await listServerForwards(device, signal);
   const reverses = await new DeviceReverses(device, signal).list().catch(ignoreRefusal);
@@ -113,12 +123,18 @@ function lineOf(kind: 'forward' | 'reverse', { from, to }: Mapping): string {
   return `${kind} ${from} ${to}`;
 }
 
-/** A device that lacks the service has no reverses, and one that was disconnected has lost them. */
+/**
+ * Rethrows any error but a refusal. A device that lacks the service has no reverses, and one that was disconnected has
+ * lost them.
+ */
 function ignoreRefusal(error: unknown): undefined {
   if (!(error instanceof RefusedByDevice)) throw error;
 }
 
-/** The server's `killforward-all` would also remove those of other devices. @throws AdbFailure or a system error */
+/**
+ * Removes the server's unwanted forwards for one device. `killforward-all` would also remove those of other devices.
+ * @throws AdbFailure or a system error
+ */
 export async function removeServerForwards(
   device: AndroidDevice,
   isUnwanted: (forward: Mapping) => boolean,

@@ -4,7 +4,7 @@ import type { Device } from '../../../src/resources/devices.ts';
 import { parseAddress } from '../../platform/net/address.ts';
 import { adbServerOf, hasRemoteServer, isRemoteDevice } from './adb-variables.ts';
 
-/** Values of `ro.hardware`. */
+/** Matches the values of `ro.hardware` that virtual devices have. */
 export const VIRTUAL_HARDWARE = /^(?:goldfish|ranchu|redroid|vbox86)/;
 const TCP_PROPERTIES = ['service.adb.tcp.port', 'persist.adb.tcp.port', 'service.adb.listen_addrs'];
 /** The address, port and inode of a listening socket in /proc/net/tcp. */
@@ -18,9 +18,10 @@ interface Listener {
 }
 
 /**
- * Why the relay may not be the only way to a device, or the device a way to others; null if it is guarded. Blocking
- * addresses would not help, because the jobs of other machines and the apps on other devices are in the same network.
- * @param properties those of `getprop`, as far as they are known
+ * Returns why the relay may not be the only way to a device, or why the device may be a way to others. Returns null if
+ * the device is guarded. Blocking addresses would not help, because the jobs of other machines and the apps on other
+ * devices are in the same network.
+ * @param properties the output of `getprop`, as far as it is known
  */
 export async function findExposure(
   env: Device['env'],
@@ -40,13 +41,19 @@ export async function findExposure(
   return listens ? `${serial} may accept anyone on the network` : null;
 }
 
-/** A published port of Docker leads to a container that also listens on its bridge. */
+/**
+ * Returns whether only this machine can reach the port. A port that Docker has published does not count, because it
+ * leads to a container that also listens on its bridge.
+ */
 async function isPrivateServer(port: number): Promise<boolean> {
   const isPublished = (command: string): boolean => command.includes(` -host-port ${port} `);
   return (await listensOnlyOnLoopback(port)) && !(await runsBesidePort(port, /^docker-proxy/, isPublished));
 }
 
-/** These options close both ways from the namespace to the machine's loopback interface. */
+/**
+ * Returns whether the port is served by pasta, with the options that close both ways from its namespace to the
+ * machine's loopback interface.
+ */
 async function isBehindPasta(port: number): Promise<boolean> {
   const options = [/ --no-map-gw /, / -T none /, new RegExp(` -t 127\\.0\\.0\\.1/${port}[-: ]`)];
   const isClosed = (command: string): boolean =>
@@ -54,13 +61,20 @@ async function isBehindPasta(port: number): Promise<boolean> {
   return (await listensOnlyOnLoopback(port)) && (await runsBesidePort(port, /^(?:pasta|passt)/, isClosed));
 }
 
-/** A port without a listener is forwarded by the firewall. A single reading can miss a line while sockets close. */
+/**
+ * Returns whether the port has listeners, all of them on loopback addresses. A port without a listener is forwarded by
+ * the firewall.
+ */
 async function listensOnlyOnLoopback(port: number): Promise<boolean> {
+  // The table is read twice, because a single reading can miss a line while sockets close.
   const listeners = [...(await listenersOf('self', port)), ...(await listenersOf('self', port))];
   return listeners.length > 0 && listeners.every(({ address }) => LOOPBACK_ADDRESS.test(address));
 }
 
-/** Only root can see who owns a socket. Being in the socket's network rules out the processes of isolated jobs. */
+/**
+ * Returns whether a program with a suitable command line runs in the same network as the port's listener. Only root can
+ * see who owns a socket, but being in the socket's network rules out the processes of isolated jobs.
+ */
 async function runsBesidePort(port: number, program: RegExp, suits: (command: string) => boolean): Promise<boolean> {
   // Unlike the arguments of a process, its name never waits for its memory, so reading all names is quick.
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name) && program.test(nameOf(name)))) {
@@ -83,10 +97,12 @@ function nameOf(pid: string): string {
   try {
     return readFileSync(`/proc/${pid}/comm`, 'latin1');
   } catch {
+    // The process may have ended since /proc was listed.
     return '';
   }
 }
 
 function readOfProcess(pid: string, file: string): Promise<string> {
+  // The process may have ended, and a machine without IPv6 has no net/tcp6.
   return readFile(`/proc/${pid}/${file}`, 'latin1').catch(() => '');
 }

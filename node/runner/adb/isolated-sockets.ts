@@ -12,7 +12,7 @@ import { createBridge, type JobSockets, type Listener, type Target, type WantedL
 
 const PROGRAM = fileURLToPath(new URL('./socket-helper.ts', import.meta.url));
 
-/** Sent as JSON in the framing of adb, and answered with `OKAY` or `FAIL`. */
+/** A request to the socket helper. It is sent as JSON in the framing of adb, and answered with `OKAY` or `FAIL`. */
 export type HelperRequest =
   /** The next message is the port. The listener lasts as long as the connection. */
   | ({ readonly kind: 'listen' } & WantedListener)
@@ -25,7 +25,7 @@ export class IsolatedSockets implements JobSockets {
   readonly #ended: AbortSignal;
   #connections = 0;
 
-  /** `folder` is that of the attempt, and `signal` ends it. */
+  /** `folder` is the folder of the attempt, and `signal` is aborted when the attempt ends. */
   constructor(network: OwnNetwork, { folder, signal }: { readonly folder: string; readonly signal: AbortSignal }) {
     this.#helper = new NetworkHelper(network, { program: PROGRAM, folder });
     this.#ended = signal;
@@ -46,8 +46,9 @@ export class IsolatedSockets implements JobSockets {
   }
 
   /**
-   * The device keeps its reverses if this process is killed. A port would then lead to whichever program gets it next,
-   * whereas a random name leads nowhere. Abstract sockets belong to a network, so no isolated job can connect to one.
+   * Opens an abstract socket with a random name, which leads to a port of the job. The device keeps its reverses if
+   * this process is killed. A port would then lead to whichever program gets it next, whereas a random name leads
+   * nowhere. Abstract sockets belong to a network, so no isolated job can connect to one.
    */
   async openTarget(port: number): Promise<Target> {
     const signal = this.#ended;
@@ -59,7 +60,7 @@ export class IsolatedSockets implements JobSockets {
     return { address: `localabstract:${name}`, close: () => void server.close() };
   }
 
-  /** Connections outlast their reverse, so the limit of each target alone would not bound them. */
+  /** Connects to a port of the job. Connections are counted across all targets, because they outlast their reverse. */
   async #connect(port: number, closed: AbortSignal): Promise<AdbConnection> {
     if (this.#connections >= LIMITS.adbForwardConnections) throw new AdbFailure('too many connections');
     this.#connections++;
@@ -71,7 +72,11 @@ export class IsolatedSockets implements JobSockets {
     return await requestFrom(`localfilesystem:${await this.#awaitHelper()}`, JSON.stringify(request), signal);
   }
 
-  /** @returns the path of its socket @throws AdbFailure */
+  /**
+   * Waits until the helper is ready, and returns the path of its socket.
+   * @returns the path of its socket
+   * @throws AdbFailure
+   */
   async #awaitHelper(): Promise<string> {
     const signal = AbortSignal.any([this.#ended, AbortSignal.timeout(EXEC_LIMITS.readyMs)]);
     try {

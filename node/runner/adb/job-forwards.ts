@@ -11,22 +11,24 @@ interface Forward {
   readonly listener: Listener;
 }
 
-/** The forwards of one attempt. Only this process has them, so they cannot outlive it, and no other job sees them. */
+/**
+ * The forwards of one attempt. They exist only in this process, so they cannot outlive it, and no other job sees them.
+ */
 export class JobForwards {
   readonly #sockets: JobSockets;
   readonly #relayPort: number;
   readonly #oneAtOnce = new Semaphore(1);
   readonly #byPort = new Map<number, Forward>();
 
-  /** `relayPort` is in the job's network. */
+  /** `relayPort` is the port of the relay in the job's network. */
   constructor(sockets: JobSockets, { relayPort }: { readonly relayPort: number }) {
     this.#sockets = sockets;
     this.#relayPort = relayPort;
   }
 
   /**
+   * Carries out a command of `adb forward`, and returns the answer that an adb server would give.
    * @param findSerial selects the device; as in adb, listing and removing all forwards need none
-   * @returns the answer of an adb server
    * @throws AdbFailure or a system error
    */
   answer(command: MappingCommand, findSerial: () => Promise<string>): Promise<string> {
@@ -53,7 +55,10 @@ export class JobForwards {
     return Array.from(this.#byPort, ([port, { serial, service }]) => `${serial} tcp:${port} ${service}\n`).join('');
   }
 
-  /** @returns a message with the port if it is new, and otherwise nothing */
+  /**
+   * Adds or replaces a forward. Returns a message with the port if the forward is new, and otherwise an empty string.
+   * @returns a message with the port if it is new, and otherwise nothing
+   */
   async #add({ from, to: service, rebind }: AddMapping, serial: string): Promise<string> {
     const port = portOf(from);
     if (rebind === 'refuse' && this.#byPort.has(port)) throw new AdbFailure('cannot rebind existing socket');
@@ -65,7 +70,10 @@ export class JobForwards {
     return isReplaced ? '' : adbMessage(String(listener.port));
   }
 
-  /** @returns whether the forward existed */
+  /**
+   * Removes a forward, and returns whether it existed.
+   * @returns whether the forward existed
+   */
   async #remove(port: number): Promise<boolean> {
     await this.#byPort.get(port)?.listener.close();
     return this.#byPort.delete(port);

@@ -14,7 +14,7 @@ interface JobMappingsOptions {
   readonly relayPort: number;
   /** The folder of the attempt. */
   readonly folder: string;
-  /** As in `Assignment`. */
+  /** The account of the job, unless it is the account of this process. */
   readonly user: string | undefined;
   /** Closes all sockets when the attempt ends. */
   readonly signal: AbortSignal;

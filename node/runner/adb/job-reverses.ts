@@ -15,10 +15,10 @@ export class JobReverses {
   readonly #sockets: JobSockets;
   readonly #device: DeviceReverses;
   readonly #oneAtOnce = new Semaphore(1);
-  /** The keys are the job's names for them, such as `tcp:8080`. */
+  /** The open targets, by the job's names for them, such as `tcp:8080`. */
   readonly #targets = new Map<string, Target>();
 
-  /** `signal` ends the attempt. */
+  /** `signal` is aborted when the attempt ends. */
   constructor(
     sockets: JobSockets,
     { device, signal }: { readonly device: AndroidDevice; readonly signal: AbortSignal },
@@ -27,7 +27,10 @@ export class JobReverses {
     this.#device = new DeviceReverses(device, signal);
   }
 
-  /** @returns the answer of an adb server @throws AdbFailure or a system error */
+  /**
+   * Carries out a command of `adb reverse`, and returns the answer that an adb server would give.
+   * @throws AdbFailure or a system error
+   */
   answer(command: MappingCommand): Promise<string> {
     return this.#oneAtOnce.run(async () => {
       switch (command.action) {
@@ -64,7 +67,10 @@ export class JobReverses {
     return await this.#device.change(`forward:${rebind === 'refuse' ? 'norebind:' : ''}${from};${target.address}`);
   }
 
-  /** Only the device knows which targets are in use, since it loses its reverses when it restarts. */
+  /**
+   * Closes the targets that no reverse uses. Only the device knows which those are, since it loses its reverses when it
+   * restarts.
+   */
   async #closeTargetsExcept(used: ReadonlySet<string>): Promise<void> {
     for (const [name, target] of this.#targets) {
       if (used.has(target.address)) continue;

@@ -8,6 +8,7 @@ import { type AndroidDevice, requestFrom } from './adb-session.ts';
 import { hasRemoteServer, LOOPBACK } from './adb-variables.ts';
 import { addServerForward, removeServerForwards } from './device-mappings.ts';
 
+/** A request to open the job's end of a forward. */
 export interface WantedListener {
   /** Zero selects a free port. */
   readonly port: number;
@@ -45,11 +46,14 @@ interface MachineSocketsOptions {
   readonly devices: readonly AndroidDevice[];
   /** The account of the job, unless it is that of this process. */
   readonly user: string | undefined;
-  /** Ends the attempt. */
+  /** The signal that is aborted when the attempt ends. */
   readonly signal: AbortSignal;
 }
 
-/** For a job in the network of this process. As with adb alone, its ports are on the machine of the adb server. */
+/**
+ * Creates the sockets of a job that shares the network of this process. As with plain adb, the job's ports are on the
+ * machine of the adb server.
+ */
 export function createMachineSockets({ devices, user, signal }: MachineSocketsOptions): JobSockets {
   return {
     async listen(wanted) {
@@ -65,7 +69,10 @@ export function createMachineSockets({ devices, user, signal }: MachineSocketsOp
   };
 }
 
-/** The port outlasts `signal`, until `removeAddedMappings`. @throws AdbFailure or a system error */
+/**
+ * Lets the adb server open the port on its own machine. The port outlasts `signal`, until `removeAddedMappings`.
+ * @throws AdbFailure or a system error
+ */
 export async function listenOnServer(
   device: AndroidDevice,
   wanted: WantedListener,
@@ -104,9 +111,9 @@ export async function listenForDevice(wanted: WantedListener, signal: AbortSigna
 }
 
 /**
- * A server that does not listen yet, and joins each of its connections to a new one.
+ * Creates a server that joins each of its connections to a new one. The server does not listen yet.
  * @param signal closes all connections
- * @param open its signal must close the new connection
+ * @param open opens the new connection, which must close when `closed` is aborted
  */
 export function createBridge(signal: AbortSignal, open: (closed: AbortSignal) => Promise<AdbConnection>): Server {
   const server = createServer({ allowHalfOpen: true }, (socket) => {

@@ -1,7 +1,7 @@
 /**
- * Tells the forwards and reverses of a job from those that an operator has made. A file lists the ones that a device had
- * before the job, and exists until all others are removed. So the next job finds it after a crash. The file needs no
- * flush, because no mapping survives a restart of the adb server's machine.
+ * Distinguishes the forwards and reverses of a job from those that an operator has made. A file lists the mappings that
+ * a device had before the job. It exists until all others are removed, so the next job finds it after a crash. The file
+ * needs no flush, because no mapping survives a restart of the adb server's machine.
  */
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -14,7 +14,8 @@ import { describeMappings, removeMappingsExcept } from './device-mappings.ts';
 const LIST_MS = 5000;
 
 /**
- * Must succeed before a job uses the device.
+ * Removes the mappings that an earlier job has left, and records the others. It must succeed before a job uses the
+ * device.
  * @returns false if the mappings were not listed in time, so that those of the job cannot be removed afterwards
  * @throws AdbFailure or a system error
  */
@@ -31,7 +32,10 @@ export async function recordMappings(device: AndroidDevice, folder: string, sign
   return true;
 }
 
-/** Removes all that have appeared since `recordMappings`. @throws AdbFailure or a system error */
+/**
+ * Removes all mappings that have appeared since `recordMappings`.
+ * @throws AdbFailure or a system error
+ */
 export async function removeAddedMappings(device: AndroidDevice, folder: string, signal: AbortSignal): Promise<void> {
   const file = fileOf(device, folder);
   const recorded = await readFile(file, 'utf8').catch((error: unknown) => {
