@@ -6,12 +6,12 @@ import { type GroupFiles, moveProcess } from './group-files.ts';
 import type { Controller, Counters, GroupVersion, Setting } from './group-version.ts';
 import { enableControllers } from './unified-place.ts';
 
-/** Where groups are created. */
+/** The hierarchies in which the groups of jobs are created. */
 export interface GroupPlace {
   readonly version: GroupVersion;
   /** The hierarchy in which all processes are found. */
   readonly main: Hierarchy;
-  /** Those of the available controllers. In version 2 all are the main one. */
+  /** The hierarchy of each available controller. In version 2 it is always the main one. */
   readonly controllers: ReadonlyMap<Controller, Hierarchy>;
   /** The remaining hierarchies of version 1, which only delegated groups need. Default: none. */
   readonly others?: readonly Hierarchy[];
@@ -26,22 +26,26 @@ export interface Hierarchy {
 
 export interface GroupOptions {
   readonly name: string;
-  /** The maximum number of processes and threads; null: no limit. */
+  /** The maximum number of processes and threads, or null for no limit. */
   readonly processes: number | null;
-  /** `atOnce`: their memory is counted from the beginning, so that none escapes a limit. */
+  /**
+   * When the processes enter the memory hierarchy. With `atOnce`, all their memory is counted, so none escapes a limit.
+   */
   readonly memory: 'atOnce' | 'later';
 }
 
 /** A limit that the system did not accept. */
 export interface RefusedLimit {
   readonly name: LimitName;
-  /** For example `EBUSY` when the processes already use more memory. Null: the controller is missing. */
+  /**
+   * The system's error, such as `EBUSY` if the processes already use more memory, or null if the controller is missing.
+   */
   readonly error: NodeJS.ErrnoException | null;
 }
 
 const CONTROLLER_OF: Readonly<Record<LimitName, Controller>> = { memory: 'memory', cpu: 'cpu', processes: 'pids' };
 
-/** Where every system has its control groups. */
+/** The folder in which every system mounts its control groups. */
 const MOUNT_POINT = '/sys/fs/cgroup';
 
 /** Processes may fork while they are killed, so the search is repeated. */
@@ -54,20 +58,24 @@ const SPREAD_ROUNDS_MAX = 3;
 const OWN_THREADS_MAX = 64;
 
 /**
- * A control group. In version 1 it consists of a group in each hierarchy. Those other than the main one are created when
- * they are needed.
+ * A control group. In version 1 it consists of a group in each hierarchy. Those other than the main one are created
+ * when they are needed.
  */
 export class ControlGroup {
   readonly #files: GroupFiles;
   readonly #place: GroupPlace;
   readonly #name: string;
-  /** Those in which this process starts others. */
+  /** The hierarchies that this process enters to start others in them. */
   readonly #entered: readonly Hierarchy[];
+  /** The hierarchies into which `spread` moves the processes after their start. */
   readonly #later: readonly Hierarchy[];
   readonly #created: Hierarchy[] = [];
   #folders: ReadonlyMap<string, string> | null = null;
   #cpuShare = 0;
-  /** Where its own processes are, below its folder. Version 2 allows none beside a delegated group. */
+  /**
+   * The inner group that holds this group's own processes, if any. Version 2 allows no processes beside a delegated
+   * group.
+   */
   #leaf: '' | '/main' = '';
   /** Whether this process has entered the group and has not left it again. */
   #isInside = false;
@@ -96,10 +104,13 @@ export class ControlGroup {
    */
   enter(): void {
     this.#isInside = true;
-    for (const hierarchy of this.#entered) this.#enter(this.#in(hierarchy) + this.#leaf);
+    for (const hierarchy of this.#entered) this.#enter(this.#folderIn(hierarchy) + this.#leaf);
   }
 
-  /** Moves this process back to its own group if it has entered this one. @throws a system error; then call it again */
+  /**
+   * Moves this process back to its own group if it has entered this one.
+   * @throws a system error; then call it again
+   */
   leave(): void {
     if (!this.#isInside) return;
     for (const { own } of this.#entered) this.#enter(own);
@@ -120,32 +131,33 @@ export class ControlGroup {
     if (last === undefined) return 'all';
     for (let round = 0; round < SPREAD_ROUNDS_MAX; round += 1) {
       const all = this.pids();
-      // Processes are in the same groups as their parent, so those of a parent that was moved need nothing.
-      const moved = new Set(pidsIn(this.#files, this.#in(last)));
+      // A process starts in the groups of its parent, so the new children of a moved process need not be moved.
+      const moved = new Set(pidsIn(this.#files, this.#folderIn(last)));
       const found = all.filter((pid) => !moved.has(pid));
       if (found.length === 0) return 'all';
-      for (const pid of found) for (const hierarchy of this.#later) moveProcess(this.#files, pid, this.#in(hierarchy));
+      for (const pid of found)
+        for (const hierarchy of this.#later) moveProcess(this.#files, pid, this.#folderIn(hierarchy));
     }
     return 'some';
   }
 
   /**
-   * Creates an inner group in every hierarchy, so that all groups that a container creates count for the limits of this
-   * one, and are removed with it. This one must have no processes yet.
+   * Creates an inner group in every hierarchy. All groups that a container creates then count for the limits of this
+   * group, and are removed with it. This group must have no processes yet.
    * @throws a system error
    */
   delegate(name: string): DelegatedGroup {
     const { main, version, others = [] } = this.#place;
     if (version.version === 2 && this.#leaf === '') {
       this.#leaf = '/main';
-      this.#files.create(this.#in(main) + this.#leaf);
-      enableControllers(this.#files, this.#in(main));
+      this.#files.create(this.#folderIn(main) + this.#leaf);
+      enableControllers(this.#files, this.#folderIn(main));
     }
     const enter = [...this.#entered, ...this.#later, ...others].map((hierarchy) => {
       if (!this.#created.includes(hierarchy)) this.#create(hierarchy);
       // runc would try to manage a group that has the name of a container.
-      const outer = this.#in(hierarchy);
-      const inner = `${this.#in(hierarchy)}/of-${name}`;
+      const outer = this.#folderIn(hierarchy);
+      const inner = `${this.#folderIn(hierarchy)}/of-${name}`;
       this.#files.create(inner);
       if (version.version === 1) for (const folder of [outer, inner]) copyCpuSet(this.#files, hierarchy.own, folder);
       return `${inner}/cgroup.procs`;
@@ -171,19 +183,25 @@ export class ControlGroup {
     });
   }
 
-  /** Sets its share and limits again, after its controllers were off. @throws a system error */
+  /**
+   * Sets the group's share and limits again, after its controllers were off.
+   * @throws a system error
+   */
   restore(limits: AttemptLimits): void {
     const { main, version } = this.#place;
-    if (this.#leaf !== '') enableControllers(this.#files, this.#in(main));
+    if (this.#leaf !== '') enableControllers(this.#files, this.#folderIn(main));
     for (const setting of [...version.limits(limits), version.cpuShare(limits.cpuShareMilli)]) this.#apply(setting);
   }
 
-  /** Writing `0` to all of them moves the process that does it into the group. */
+  /** The group's `cgroup.procs` files. A process that writes `0` to all of them moves itself into the group. */
   get procsFiles(): readonly string[] {
     return this.#created.map((hierarchy) => this.#procsFile(hierarchy));
   }
 
-  /** By the paths where programs look for their limits. In version 1 the one for processors is created later. */
+  /**
+   * The group's folders, by the paths where programs look for their limits. In version 1, the folder for processors is
+   * created later.
+   */
   get folders(): ReadonlyMap<string, string> {
     return (this.#folders ??= this.#findFolders());
   }
@@ -192,20 +210,25 @@ export class ControlGroup {
     const { unifiedFolder } = this;
     if (unifiedFolder !== null) return new Map([[MOUNT_POINT, unifiedFolder]]);
     const created = [...this.#place.controllers].filter(([, hierarchy]) => this.#created.includes(hierarchy));
-    return new Map(created.map(([controller, hierarchy]) => [`${MOUNT_POINT}/${controller}`, this.#in(hierarchy)]));
+    return new Map(
+      created.map(([controller, hierarchy]) => [`${MOUNT_POINT}/${controller}`, this.#folderIn(hierarchy)]),
+    );
   }
 
   /** The folder of a group of version 2, in which the system can create a process; null for version 1. */
   get unifiedFolder(): string | null {
-    return this.#place.version.version === 2 ? this.#in(this.#place.main) + this.#leaf : null;
+    return this.#place.version.version === 2 ? this.#folderIn(this.#place.main) + this.#leaf : null;
   }
 
-  /** When the node's service stops, systemd removes the groups in it that have no processes. */
+  /**
+   * Whether the group has been removed. When the node's service stops, systemd removes its groups that have no
+   * processes.
+   */
   get isGone(): boolean {
-    return !this.#files.exists(this.#in(this.#place.main));
+    return !this.#files.exists(this.#folderIn(this.#place.main));
   }
 
-  /** See `restoreControllers`. */
+  /** Whether the group's controllers are on. See `restoreControllers`. */
   get hasControllers(): boolean {
     const folder = this.unifiedFolder;
     return (
@@ -213,54 +236,58 @@ export class ControlGroup {
     );
   }
 
-  /** Whether it counts what its processes use also before `spread`, as groups of version 2 do. */
+  /** Whether the group counts what its processes use even before `spread`, as groups of version 2 do. */
   get countsFromStart(): boolean {
     return this.#later.length === 0;
   }
 
-  /** Whether the processes have changed it in a way that keeps others out: version 2 allows none beside inner groups. */
+  /**
+   * Whether the processes have changed the group in a way that keeps others out. Version 2 allows no processes beside
+   * inner groups.
+   */
   get hasInnerGroups(): boolean {
-    const folder = this.#in(this.#place.main);
+    const folder = this.#folderIn(this.#place.main);
     if (this.#files.childrenOf(folder).length > 0) return true;
     return this.#place.version.version === 2 && this.#files.read(`${folder}/cgroup.subtree_control`).trim() !== '';
   }
 
-  /** All except this process, which is still in the group if it could not leave it. */
+  /** Returns all processes in the group except this one, which is still there if it could not leave. */
   pids(): readonly number[] {
-    return pidsIn(this.#files, this.#in(this.#place.main)).filter((pid) => pid !== process.pid);
+    return pidsIn(this.#files, this.#folderIn(this.#place.main)).filter((pid) => pid !== process.pid);
   }
 
-  /** Kills all processes. Then the group cannot be used for others. */
+  /** Kills all processes. The group cannot be used for others afterwards. */
   kill(): void {
-    killGroup(this.#files, this.#in(this.#place.main));
+    killGroup(this.#files, this.#folderIn(this.#place.main));
   }
 
   counters(): Counters {
     return this.#place.version.counters((controller, file) => {
       const hierarchy = this.#place.controllers.get(controller);
       try {
-        return hierarchy === undefined ? '' : this.#files.read(`${this.#in(hierarchy)}/${file}`).trim();
+        return hierarchy === undefined ? '' : this.#files.read(`${this.#folderIn(hierarchy)}/${file}`).trim();
       } catch {
+        // Not every kernel has every file, and `ReadGroupFile` reports a missing one as empty.
         return '';
       }
     });
   }
 
-  /** @returns false while processes are left */
+  /** Removes the group. Returns false while processes are left in it. */
   remove(): boolean {
-    return this.#created.filter((hierarchy) => !removeGroup(this.#files, this.#in(hierarchy))).length === 0;
+    return this.#created.filter((hierarchy) => !removeGroup(this.#files, this.#folderIn(hierarchy))).length === 0;
   }
 
-  #in({ prefix }: Hierarchy): string {
+  #folderIn({ prefix }: Hierarchy): string {
     return `${prefix}${this.#name}`;
   }
 
   #procsFile(hierarchy: Hierarchy): string {
-    return `${this.#in(hierarchy)}${this.#leaf}/cgroup.procs`;
+    return `${this.#folderIn(hierarchy)}${this.#leaf}/cgroup.procs`;
   }
 
   #create(hierarchy: Hierarchy): void {
-    this.#files.create(this.#in(hierarchy));
+    this.#files.create(this.#folderIn(hierarchy));
     this.#created.push(hierarchy);
     this.#folders = null;
   }
@@ -273,24 +300,29 @@ export class ControlGroup {
     const hierarchy = this.#place.controllers.get(controller);
     if (hierarchy === undefined) return;
     try {
-      this.#files.write(`${this.#in(hierarchy)}/${file}`, value);
+      this.#files.write(`${this.#folderIn(hierarchy)}/${file}`, value);
     } catch (error) {
       if (optional !== true) throw error;
     }
   }
 }
 
-/** In version 1, a new group of the controller `cpuset` accepts no processes until it has processors and memory. */
+/**
+ * Copies the processors and memory nodes of a group. In version 1, a new group of the controller `cpuset` accepts no
+ * processes until it has both.
+ */
 function copyCpuSet(files: GroupFiles, from: string, to: string): void {
   for (const file of ['cpuset.cpus', 'cpuset.mems']) {
     if (files.exists(`${from}/${file}`)) files.write(`${to}/${file}`, files.read(`${from}/${file}`));
   }
 }
 
-/** What the system answers for a group that was removed, also while it is read, and for one that has only threads. */
+/**
+ * The error codes for a group that was removed, even while it was being read, and for a group that has only threads.
+ */
 const WITHOUT_PROCESSES = new Set(['ENOENT', 'ENODEV', 'EOPNOTSUPP']);
 
-/** Includes the processes in groups that a job has created in its own, and may remove at any time. */
+/** Returns the processes in a group, including those in inner groups, which a job may create and remove at any time. */
 function pidsIn(files: GroupFiles, folder: string): readonly number[] {
   const own = unlessGone(() => files.read(`${folder}/cgroup.procs`).split('\n').filter(Boolean).map(Number));
   const children = unlessGone(() => files.childrenOf(folder));
@@ -306,7 +338,7 @@ function unlessGone<Item>(read: () => readonly Item[]): readonly Item[] {
   }
 }
 
-/** Kills all processes in a group and in those below it. @returns their pids */
+/** Kills all processes in a group and in those below it, and returns their pids. */
 export function killGroup(files: GroupFiles, folder: string): readonly number[] {
   const first = pidsIn(files, folder);
   if (first.length === 0) return [];
@@ -326,7 +358,7 @@ export function killGroup(files: GroupFiles, folder: string): readonly number[] 
   return [...killed];
 }
 
-/** Removes a group and those below it. @returns false while it has processes */
+/** Removes a group and those below it. Returns false while it has processes. */
 export function removeGroup(files: GroupFiles, folder: string): boolean {
   try {
     for (const child of files.childrenOf(folder)) removeGroup(files, child);
@@ -344,6 +376,7 @@ function tryWrite(files: GroupFiles, path: string, text: string): boolean {
     files.write(path, text);
     return true;
   } catch {
+    // The file may be missing in this kernel or hierarchy, and every caller can continue without it.
     return false;
   }
 }

@@ -21,9 +21,11 @@ export interface GroupFiles {
   /** Removes a group without processes and groups in it. */
   remove(folder: string): void;
   exists(path: string): boolean;
-  /** The groups in a group. */
+  /** Returns the folders of the groups in a group. */
   childrenOf(folder: string): readonly string[];
-  /** Opens the file each time: version 1 repeats an old list of processes to those who keep it open. */
+  /**
+   * Reads a file, which it opens each time: version 1 repeats an old list of processes to a reader that keeps it open.
+   */
   read(path: string): string;
   write(path: string, text: string): void;
 }
@@ -33,7 +35,7 @@ export const GROUP_FILES: GroupFiles = {
   remove: (folder) => rmdirSync(folder),
   exists: (path) => existsSync(path),
   childrenOf(folder) {
-    // The kernel counts them as links, which saves reading the folder.
+    // The kernel counts inner groups as links, which saves reading the folder.
     if (statSync(folder).nlink === 2) return [];
     const entries = readdirSync(folder, { withFileTypes: true });
     return entries.filter((entry) => entry.isDirectory()).map(({ name }) => `${folder}/${name}`);
@@ -51,9 +53,9 @@ export const GROUP_FILES: GroupFiles = {
 
 /** The folders of the control groups that a process belongs to. */
 export interface ProcessGroups {
-  /** Version 2, one group for all controllers; null where it is not mounted. */
+  /** The group of version 2, which has all controllers, or null where that version is not mounted. */
   readonly unified: string | null;
-  /** Version 1, by the name of the controller. Several controllers may share a folder. */
+  /** The groups of version 1, by the name of the controller. Several controllers may share a folder. */
   readonly byController: ReadonlyMap<string, string>;
 }
 
@@ -65,7 +67,7 @@ interface Mount {
   readonly options: readonly string[];
 }
 
-/** Does nothing if the process has ended. */
+/** Moves a process into a group, unless it has ended. */
 export function moveProcess(files: GroupFiles, pid: number, folder: string): void {
   try {
     files.write(`${folder}/cgroup.procs`, String(pid));
@@ -74,7 +76,10 @@ export function moveProcess(files: GroupFiles, pid: number, folder: string): voi
   }
 }
 
-/** @param root another folder than `/` in tests */
+/**
+ * Returns the control groups of a process.
+ * @param root replaces `/` in tests
+ */
 export function findGroups(pid: number | 'self', root = '/'): ProcessGroups {
   const mounts = readSystemFile(root, 'proc/self/mountinfo').split('\n').flatMap(parseMount);
   let unified: string | null = null;
@@ -95,7 +100,7 @@ export function findGroups(pid: number | 'self', root = '/'): ProcessGroups {
   return { unified, byController };
 }
 
-/** Fields 4 and 5 of a line in proc_pid_mountinfo(5), and what follows the hyphen. */
+/** Parses a line of proc_pid_mountinfo(5). Returns an empty list unless the line is a mount of control groups. */
 function parseMount(line: string): readonly Mount[] {
   const [left = '', right = ''] = line.split(' - ');
   const [, , , root, point] = left.split(' ');
@@ -104,7 +109,7 @@ function parseMount(line: string): readonly Mount[] {
   return [{ root: unescape(root), point: unescape(point), type, options: options.split(',') }];
 }
 
-/** Blanks, tabs, line breaks and backslashes are written as octal numbers. */
+/** Decodes a path of mountinfo, in which blanks, tabs, line breaks and backslashes are written as octal numbers. */
 function unescape(path: string): string {
   return path.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)));
 }

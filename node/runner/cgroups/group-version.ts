@@ -9,18 +9,18 @@ export interface Setting {
   readonly controller: Controller;
   readonly file: string;
   readonly value: string;
-  /** Some kernels do not have the file, or do not accept the value. */
+  /** Set if a failure is ignored, because some kernels lack the file or do not accept the value. */
   readonly optional?: true;
 }
 
-/** What the kernel has counted for a group since it was created. Null: it does not count this. */
+/** What the kernel has counted for a group since it was created. A field is null if the kernel does not count it. */
 export interface Counters {
   readonly cpuUserMs: number | null;
   readonly cpuSystemMs: number | null;
   readonly memoryPeakBytes: number | null;
   readonly readBytes: number | null;
   readonly writtenBytes: number | null;
-  /** Processes that were killed for lack of memory, in the group or on the whole machine. */
+  /** The number of processes that were killed for lack of memory, in the group or on the whole machine. */
   readonly memoryKills: number;
   /** How often the group has reached its memory limit. */
   readonly memoryLimitHits: number;
@@ -36,16 +36,20 @@ export const NOTHING_COUNTED: Counters = {
   memoryLimitHits: 0,
 };
 
-/** Returns the content of a file; empty if there is none. */
+/** Returns the content of a file, or an empty string if the file does not exist. */
 export type ReadGroupFile = (controller: Controller, file: string) => string;
 
 /** The names and formats of the files, which differ between both versions of control groups. */
 export interface GroupVersion {
   readonly version: 1 | 2;
-  /** Writing `0` there moves the calling thread (version 1) or process (version 2) into the group. */
+  /**
+   * The file that moves the calling thread (version 1) or process (version 2) into the group when `0` is written to it.
+   */
   readonly enter: 'tasks' | 'cgroup.procs';
   cpuShare(milli: number): Setting;
-  /** The most important ones first: they are set while the processes run. */
+  /**
+   * Returns the settings for the limits. The most important come first, because they are set while the processes run.
+   */
   limits(limits: AttemptLimits): readonly Setting[];
   counters(read: ReadGroupFile): Counters;
 }
@@ -74,7 +78,7 @@ export const VERSION_1: GroupVersion = {
         ? []
         : ([
             { controller: 'memory', file: 'memory.limit_in_bytes', value: String(memoryBytes) },
-            // Memory and swap together. The file exists only on machines that count swap.
+            // This limit covers memory and swap together. The file exists only on machines that count swap.
             { controller: 'memory', file: 'memory.memsw.limit_in_bytes', value: String(memoryBytes), optional: true },
           ] as const)),
       ...processLimit(processes),
@@ -160,13 +164,16 @@ function scaled(value: string | number | null, factor: number): number | null {
   return value === null || value === '' ? null : Number(value) * factor;
 }
 
-/** From lines such as `oom_kill 1`. */
+/** Returns the number from a line such as `oom_kill 1`, or null if there is no such line. */
 function field(text: string, name: string): number | null {
   const value = new RegExp(`^${name} (\\d+)$`, 'm').exec(text)?.[1];
   return value === undefined ? null : Number(value);
 }
 
-/** Adds up the numbers of all devices. @param pattern captures a name and a number */
+/**
+ * Returns a function that adds up the numbers of all devices for one name.
+ * @param pattern captures a name and a number
+ */
 function sums(text: string, pattern: RegExp): (name: string) => number | null {
   if (text === '') return () => null;
   const found = [...text.matchAll(pattern)];

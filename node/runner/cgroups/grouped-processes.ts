@@ -15,11 +15,17 @@ import type { GroupFiles } from './group-files.ts';
 import { type Counters, NOTHING_COUNTED } from './group-version.ts';
 import { exceededLimit } from './measure-processes.ts';
 
-/** Most short jobs end before this delay. Without limits of their own, one hierarchy is enough for them. */
+/**
+ * The delay before a job's processes are moved into all hierarchies. Most short jobs end earlier, and without limits of
+ * their own they need only one hierarchy.
+ */
 const SETTLE_DELAY_MS = 100;
 
 const SHELL = '/bin/sh';
-/** The files, `--`, then the program and its arguments. 126 is the exit code of shells for what cannot be started. */
+/**
+ * The script that moves itself into groups, and then runs a program. Its arguments are the `cgroup.procs` files, `--`,
+ * and the program with its arguments. 126 is the exit code of shells for what cannot be started.
+ */
 const JOIN_SCRIPT = `until [ "$1" = -- ]; do
   { echo 0 > "$1"; } 2> /dev/null || { echo 'quorate: the command cannot enter the control group of the job' >&2; exit 126; }
   shift
@@ -38,7 +44,7 @@ export interface GroupedProcessesDependencies {
 
 export interface GroupedProcessesOptions {
   readonly limits: AttemptLimits;
-  /** `usual`: the limits are those of most jobs. */
+  /** Whether the job has the limits of most jobs (`usual`), or limits of its own. */
   readonly kind: 'usual' | 'own';
   /** What was counted for the attempts that had the group before. */
   readonly before: Counters;
@@ -58,7 +64,7 @@ export class GroupedProcesses implements JobProcesses {
   #wasKilled = false;
   #wasEntered = false;
   #processes: OutOfMemory['processes'] = 'own';
-  /** The processes needed more memory than the limit before it was set, or while the controllers were off. */
+  /** Whether the processes needed more memory than the limit before it was set, or while the controllers were off. */
   #isLimitTooLow = false;
   readonly #unenforced: LimitName[] = [];
   #wasRestored = false;
@@ -87,7 +93,10 @@ export class GroupedProcesses implements JobProcesses {
     }
   }
 
-  /** In version 2, moving this process into the group and back can take 20 ms, in which it does nothing else. */
+  /**
+   * Starts a process in the group, directly if the launcher can. In version 2, moving this process into the group and
+   * back can take 20 ms, in which it does nothing else.
+   */
   #startInGroup<Result>(launch: () => Result): Result {
     const { group, launcher } = this.#dependencies;
     const folder = group.unifiedFolder;
@@ -132,7 +141,10 @@ export class GroupedProcesses implements JobProcesses {
     }
   }
 
-  /** Stands in for the controllers once they were off, since they never count what was allocated before their return. */
+  /**
+   * Enforces the limits by measuring, if the controllers have been off. They never count what was allocated before
+   * their return.
+   */
   check(): void {
     const { files } = this.#dependencies;
     const { kind, limits } = this.#options;
@@ -155,7 +167,7 @@ export class GroupedProcesses implements JobProcesses {
     const before = this.#wasRestored ? withoutControllers(this.#options.before) : this.#options.before;
     const hadGap = this.#hadGap();
     const hasCounted = this.#isSpread || group.countsFromStart;
-    // Read after each attempt, since the next one in this group must not report it.
+    // The counters are read after each attempt, so that the next attempt in this group does not report its usage.
     const after = hasCounted ? group.counters() : before;
     release(isOutside && this.#isReusable() ? after : null);
     if (!hasCounted) return { used: null, outOfMemory: null };
@@ -171,11 +183,12 @@ export class GroupedProcesses implements JobProcesses {
     try {
       return !this.#dependencies.group.hasInnerGroups;
     } catch {
+      // A group that cannot be inspected is removed instead of reused, which is always safe.
       return false;
     }
   }
 
-  /** @returns false if this process is still in the group; then it must be called again */
+  /** Leaves the group. Returns false if this process is still in it; the call must then be repeated. */
   #leave(): boolean {
     try {
       this.#dependencies.group.leave();
@@ -186,12 +199,18 @@ export class GroupedProcesses implements JobProcesses {
     }
   }
 
-  /** Saves reading the group of most jobs: if this process has adopted no orphans, the first process left none. */
+  /**
+   * Returns true if the first process has left no others, which is known if this process has adopted no orphans. That
+   * saves reading the group of most jobs.
+   */
   #hasOnlyFirst(): boolean {
     return this.#started === 1 && this.#dependencies.launcher.leftBehind() === 'nothing';
   }
 
-  /** Does what remains after a start. While this process is in the group, limits would apply to it as well. */
+  /**
+   * Spreads the processes and sets their limits after a start. This process must have left the group first, because the
+   * limits would apply to it as well.
+   */
   #settle(): void {
     const isOutside = this.#leave();
     const spread = this.#spread();
@@ -219,7 +238,7 @@ export class GroupedProcesses implements JobProcesses {
     }
   }
 
-  /** @returns `some` if it must be called again */
+  /** Moves the processes into the other hierarchies. Returns `some` if it must be called again. */
   #spread(): 'all' | 'some' {
     const { group, logger } = this.#dependencies;
     this.#isSpread = true;
@@ -231,7 +250,9 @@ export class GroupedProcesses implements JobProcesses {
     }
   }
 
-  /** Null when this is unknown, for example because this process has too many open files. */
+  /**
+   * Returns the processes, or null if they cannot be read, for example because this process has too many open files.
+   */
   #pids(): readonly number[] | null {
     try {
       return this.#dependencies.group.pids();
@@ -241,7 +262,7 @@ export class GroupedProcesses implements JobProcesses {
     }
   }
 
-  /** If this fails, `JobGroups` repeats it after the end of the attempt. */
+  /** Kills all processes. If that fails, `JobGroups` repeats it after the end of the attempt. */
   #kill(): void {
     this.#wasKilled = true;
     this.#leave();
@@ -263,7 +284,7 @@ export class GroupedProcesses implements JobProcesses {
   }
 }
 
-/** A group that loses its controllers keeps only its processor time. */
+/** Returns the counters of a group that has lost its controllers, which keeps only its processor time. */
 function withoutControllers({ cpuUserMs, cpuSystemMs }: Counters): Counters {
   return { ...NOTHING_COUNTED, cpuUserMs, cpuSystemMs };
 }
@@ -285,14 +306,14 @@ function difference(after: number | null, before: number | null): number | null 
 }
 
 /**
- * Starts a process that moves itself into control groups before it becomes the wanted program. So this process does not
- * have to enter groups with limits, where the system could kill it for the memory that a job uses.
- * @param files the `cgroup.procs` of the groups
+ * Returns a request for a process that moves itself into control groups before it becomes the wanted program. So this
+ * process need not enter groups with limits, where the system could kill it for the memory that a job uses.
+ * @param files the `cgroup.procs` files of the groups
  */
 function joinGroups(files: readonly string[], request: EnteringRequest): EnteringRequest {
   const { executable, argv, env } = request;
   const program = [executable, ...argv.slice(1)];
-  // Shells do not pass on variables with other names.
+  // Shells pass on only variables whose names are identifiers.
   const isPassedOn = Object.keys(env).every((name) => /^[A-Za-z_]\w*$/.test(name));
   const started = isPassedOn ? { variables: env, argv: program } : withVariables(program, env, 'asTheyAre');
   return {

@@ -10,11 +10,14 @@ import { type Counters, NOTHING_COUNTED } from './group-version.ts';
 import { GroupedProcesses } from './grouped-processes.ts';
 import { restoreControllers } from './unified-place.ts';
 
-/** Creating and removing a group takes a part of the time of a short job, so free ones are kept for further jobs. */
+/**
+ * The maximum number of free groups. They are kept because creating and removing a group is a noticeable part of a
+ * short job's time.
+ */
 const FREE_MAX = 64;
 /**
- * A group that needed more is not used again: its peak cannot be reset, and the files that the system has cached for one
- * job would count for the next.
+ * The highest memory peak with which a group is reused. The peak cannot be reset, and the files that the system has
+ * cached for one job would count for the next.
  */
 const REUSED_PEAK_BYTES = 32 * 1024 * 1024;
 
@@ -93,7 +96,11 @@ export class JobGroups implements JobProcessesFactory {
   async close(): Promise<void> {
     for (const { group } of this.#free.splice(0)) this.#ending.add(group);
     const deadline = performance.now() + CLOSE_MAX_MS;
-    for (this.check(); this.#ending.size > 0 && performance.now() < deadline; this.check()) await sleep(CLOSE_CHECK_MS);
+    this.check();
+    while (this.#ending.size > 0 && performance.now() < deadline) {
+      await sleep(CLOSE_CHECK_MS);
+      this.check();
+    }
     const { size } = this.#ending;
     if (size > 0)
       this.#logger.warn({ groups: size }, 'control groups could not be removed, because their processes do not exit');
@@ -122,7 +129,10 @@ export class JobGroups implements JobProcessesFactory {
     return new ControlGroup(this.#files, this.#place, { name: String(this.#created), processes, memory });
   }
 
-  /** @param counters null: the group cannot be used again */
+  /**
+   * Keeps a group for reuse, or removes it.
+   * @param counters null if the group cannot be used again
+   */
   #release(group: ControlGroup, counters: Counters | null): void {
     if (counters !== null && this.#free.length < FREE_MAX && (counters.memoryPeakBytes ?? 0) <= REUSED_PEAK_BYTES) {
       this.#free.push({ group, counters });

@@ -6,7 +6,10 @@ type Files = Pick<GroupFiles, 'read'>;
 const RESIDENT_KIB = /^Rss(?:Anon|Shmem):\s+(\d+)/gm;
 const PROPORTIONAL_KIB = /^Pss_(?:Anon|Shmem):\s+(\d+)/gm;
 
-/** Which limit these processes exceed together, for a group whose controllers do not count all that they use. */
+/**
+ * Returns the limit that these processes exceed together, or null. It is for a group whose controllers do not count all
+ * that they use.
+ */
 export function exceededLimit(
   files: Files,
   pids: readonly number[],
@@ -18,12 +21,12 @@ export function exceededLimit(
   return proportionalBytes(files, pids) > memoryBytes ? 'memory' : null;
 }
 
-/** Without cached files. */
+/** Returns the resident memory of the processes, without cached files. */
 export function residentBytes(files: Files, pids: readonly number[]): number {
   return 1024 * total(pids, (pid) => sumOfFields(files, `/proc/${pid}/status`, RESIDENT_KIB));
 }
 
-/** This takes longer, but counts the pages that forked processes share only once. */
+/** Returns the memory of the processes like `residentBytes`, but counts shared pages only once, which takes longer. */
 export function proportionalBytes(files: Files, pids: readonly number[]): number {
   return total(pids, (pid) => {
     const kib = sumOfFields(files, `/proc/${pid}/smaps_rollup`, PROPORTIONAL_KIB);
@@ -31,12 +34,13 @@ export function proportionalBytes(files: Files, pids: readonly number[]): number
   });
 }
 
-/** Null if the file has none of the fields, or if its process has ended or hides it. */
+/** Returns the sum of the matching fields of a file, or null if it has none or cannot be read. */
 export function sumOfFields(files: Files, path: string, fields: RegExp): number | null {
   try {
     const found = files.read(path).matchAll(fields);
     return found.reduce<number | null>((sum, [, value]) => (sum ?? 0) + Number(value), null);
   } catch {
+    // The process may have ended, or may hide the file.
     return null;
   }
 }

@@ -13,9 +13,9 @@ import { prepareUnified } from './unified-place.ts';
 const TRIED_LIMITS: AttemptLimits = { ...USUAL_LIMITS, cpuQuotaMilli: 10, memoryBytes: 2 ** 30, processes: 1 };
 
 export interface OpenedGroups {
-  /** Null where this process may not create any. */
+  /** The groups of jobs, or null where this process may not create any. */
   readonly groups: JobGroups | null;
-  /** Which limits of jobs do not hold and why, as a sentence; null if all do. */
+  /** A sentence that says which limits of jobs do not hold and why, or null if all do. */
   readonly unenforced: string | null;
 }
 
@@ -56,14 +56,17 @@ export function openJobGroups(
   }
 }
 
-/** @returns as `OpenedGroups.unenforced` @throws a system error */
+/**
+ * Tries each kind of limit, and returns the value for `OpenedGroups.unenforced`.
+ * @throws a system error
+ */
 export function tryLimits(files: GroupFiles, place: GroupPlace): string | null {
   const group = new ControlGroup(files, place, { name: 'limits', processes: null, memory: 'atOnce' });
   try {
     try {
       group.spread(TRIED_LIMITS.cpuShareMilli);
     } catch {
-      // Then the limits in the remaining hierarchies are refused, and the others still hold.
+      // After a failure, the limits in the remaining hierarchies are refused below, and the others still hold.
     }
     const refused = group.limit(TRIED_LIMITS).map(({ name, error }) => `${name} (${error?.code ?? 'no controller'})`);
     return refused.length === 0
@@ -76,7 +79,7 @@ export function tryLimits(files: GroupFiles, place: GroupPlace): string | null {
 
 function findPlace(files: GroupFiles, { byController, unified }: ProcessGroups): GroupPlace {
   const name = newGroupName();
-  const separate = placeIn(byController, name);
+  const separate = findVersion1Hierarchies(byController, name);
   if (separate !== null) return separate;
   if (unified === null) throw new Error('no control groups are mounted');
   const { parent, own, controllers } = prepareUnified(files, unified, process.ppid);
@@ -84,8 +87,8 @@ function findPlace(files: GroupFiles, { byController, unified }: ProcessGroups):
   return { version: VERSION_2, main, controllers: new Map(controllers.map((controller) => [controller, main])) };
 }
 
-/** Null if no controller is mounted in version 1. */
-function placeIn(byController: ProcessGroups['byController'], name: string): GroupPlace | null {
+/** Returns the hierarchies of version 1, or null if no controller is mounted in that version. */
+function findVersion1Hierarchies(byController: ProcessGroups['byController'], name: string): GroupPlace | null {
   const hierarchies = new Map<string, Hierarchy>();
   const controllers = new Map<Controller, Hierarchy>();
   for (const controller of CONTROLLERS) {

@@ -4,14 +4,17 @@ import { readTool } from '../../platform/run-tool.ts';
 import { findGroups, GROUP_FILES, type GroupFiles } from './group-files.ts';
 
 /**
- * systemd signals the groups of a scope in any order. Processes ignore this signal by default, so it interrupts no job
- * before the runner knows of the stop.
+ * The signal with which systemd stops the scope. systemd signals the groups of a scope in any order. Processes ignore
+ * this signal by default, so it interrupts no job before the runner knows of the stop.
  */
 export const SCOPE_STOP_SIGNAL = 'SIGURG';
 
 const SCOPE_MS = 20_000;
 const POLL_MS = 10;
-/** That of a login or a terminal window. Those named `run-…` come from `systemd-run`, so the user has chosen them. */
+/**
+ * Matches the scope of a login or a terminal window. Scopes named `run-…` are excluded: they come from `systemd-run`,
+ * so the user has chosen them.
+ */
 const SESSION = /^\/sys\/fs\/cgroup\/user\.slice\/(user-\d+\.slice)\/(?:.+\/)?(?!run-)[^/]+\.scope$/;
 const LIMIT_FILES = ['memory.max', 'memory.high', 'cpu.max'];
 const MANAGER = ['org.freedesktop.systemd1', '/org/freedesktop/systemd1', 'org.freedesktop.systemd1.Manager'];
@@ -36,7 +39,10 @@ export async function enterOwnScope(): Promise<void> {
   }
 }
 
-/** The arguments of `busctl`; null if the process is not in a session, or would escape from the limits of one. */
+/**
+ * Returns the arguments with which `busctl` creates the scope. Returns null if the process is not in a session, or
+ * would escape from the session's limits.
+ */
 export function scopeRequest(
   files: GroupFiles,
   { group, uid, pid }: { readonly group: string; readonly uid: number; readonly pid: number },

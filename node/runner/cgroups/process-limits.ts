@@ -13,9 +13,9 @@ export interface ProcessLimits {
 /** The control group whose limit on memory this process shares with its jobs. */
 export interface SharedMemory {
   readonly limitBytes: number;
-  /** What the kernel cannot reclaim without swap. */
+  /** Returns the number of bytes that the kernel cannot reclaim without swap. */
   usedBytes(): number;
-  /** Rises when the kernel kills a process for lack of memory. */
+  /** Returns how many processes the kernel has killed for lack of memory. */
   kills(): number;
 }
 
@@ -35,7 +35,7 @@ const NO_LIMITS: ProcessLimits = { cpus: Number.POSITIVE_INFINITY, memoryBytes: 
  * Reads the limits of a container or service from its control groups, in version 1 or 2, and its CPU affinity. Node's
  * `availableParallelism()` knows the quota too, but rounds it down and multiplies it by the relative weight of the
  * group, which Kubernetes derives from the request.
- * @param root another folder than `/` in tests
+ * @param root replaces `/` in tests
  */
 export function readProcessLimits(root = '/'): ProcessLimits {
   const found = groupLimits(root);
@@ -46,7 +46,10 @@ export function readProcessLimits(root = '/'): ProcessLimits {
   };
 }
 
-/** Null without a limit below the memory of the machine. @param root another folder than `/` in tests */
+/**
+ * Returns the group with the tightest memory limit, or null if no limit is below the memory of the machine.
+ * @param root replaces `/` in tests
+ */
 export function findSharedMemory(root = '/'): SharedMemory | null {
   const groups = groupLimits(root).filter(({ memoryBytes }) => memoryBytes < totalmem());
   const [tightest] = groups.toSorted((a, b) => a.memoryBytes - b.memoryBytes);
@@ -61,8 +64,9 @@ export function findSharedMemory(root = '/'): SharedMemory | null {
 }
 
 /**
- * Whether the group of this process competes for processors as a whole. Otherwise a lower priority also counts against
- * the processes of others. @param root another folder than `/` in tests
+ * Returns whether the group of this process competes for processors as a whole. Otherwise a lower priority also counts
+ * against the processes of others.
+ * @param root replaces `/` in tests
  */
 export function hasOwnCpuGroup(root = '/'): boolean {
   const groups = readSystemFile(root, 'proc/self/cgroup');
@@ -79,7 +83,10 @@ function groupLimits(root: string): readonly GroupLimits[] {
   });
 }
 
-/** Limits of a parent apply as well. In a container, where the parents are not visible, `/` may be the own group. */
+/**
+ * Returns a group and its ancestors, whose limits apply as well. In a container, where the ancestors are not visible,
+ * `/` may be the process's own group.
+ */
 function withParents(path: string): readonly string[] {
   return path === '/' ? ['/'] : [path, ...withParents(dirname(path))];
 }
@@ -106,13 +113,16 @@ function cpusOf(quota: string | undefined, period: string | undefined): number {
   return limitOf(quota) / Number(period || 1);
 }
 
-/** Without a limit, the files contain `max` or -1, or do not exist. */
+/** Parses a limit. Without a limit, the file contains `max` or -1, or does not exist, and the result is infinite. */
 function limitOf(text = ''): number {
   const value = Number.parseInt(text, 10);
   return value > 0 ? value : Number.POSITIVE_INFINITY;
 }
 
-/** @param status with a line as `Cpus_allowed_list: 0-3,8` */
+/**
+ * Returns the number of processors that a process may use.
+ * @param status its status file, with a line such as `Cpus_allowed_list: 0-3,8`
+ */
 function countCpus(status: string): number {
   const list = /^Cpus_allowed_list:\s*(\S+)$/m.exec(status)?.[1];
   if (list === undefined) return NO_LIMITS.cpus;

@@ -16,13 +16,16 @@ const WANTED: readonly Controller[] = ['memory', 'cpu', 'pids', 'io'];
 const NODE_GROUP = 'quorate-node';
 /** Processes may fork while they are moved. */
 const MOVE_ROUNDS_MAX = 100;
-/** The one that systemd creates for `DelegateSubgroup=node`. Others in a service may be those of jobs. */
+/**
+ * Matches the group that systemd creates for `DelegateSubgroup=node`. Other groups in a service may be those of jobs.
+ */
 const SERVICE_GROUP = /\.(service|scope)\/node$/;
 
 /**
- * A group that contains processes cannot have controllers for the groups in it. So this process must be in a group of
- * its own, inside one that was delegated to it: systemd creates both if a service has `DelegateSubgroup`. In a
- * container, a scope or a service of an older systemd, this process moves itself and the node there.
+ * Prepares a group of version 2 in which the groups of jobs can be created. A group that contains processes cannot have
+ * controllers for the groups in it. So this process must be in a group of its own, inside one that was delegated to it.
+ * systemd creates both if a service has `DelegateSubgroup`. In a container, a scope or a service of an older systemd,
+ * this process moves itself and the node there.
  * @param parentPid the node, which has started this process
  * @throws Fault `runnerUnavailable` with the reason why no groups can be created; system errors
  */
@@ -32,10 +35,10 @@ export function prepareUnified(files: GroupFiles, own: string, parentPid: number
 }
 
 /**
- * Before version 254, systemd restarts the node in the group of its service, whose controllers deploy/systemd/subgroup
- * has turned off for that. This moves the node out again, and turns them on.
- * @param own as in `UnifiedPlace`
- * @returns whether they were off, so that the groups of jobs have lost their settings
+ * Moves a restarted node out of the group of its service, and turns the controllers on again. Before version 254,
+ * systemd restarts the node in that group, so deploy/systemd/subgroup turns its controllers off.
+ * @param own the group of this process
+ * @returns whether the controllers were off, so that the groups of jobs have lost their settings
  * @throws system errors
  */
 export function restoreControllers(files: GroupFiles, own: string): boolean {
@@ -80,7 +83,7 @@ function moveAll(files: GroupFiles, from: string, to: string): void {
   }
 }
 
-/** @returns those that the groups inside have now */
+/** Turns on the available controllers for the groups inside a group, and returns those that are now on. */
 export function enableControllers(files: GroupFiles, group: string): readonly Controller[] {
   const control = join(group, 'cgroup.subtree_control');
   const available = wordsIn(files, join(group, 'cgroup.controllers'));

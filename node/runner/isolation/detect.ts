@@ -20,11 +20,11 @@ export interface DetectDependencies {
 }
 
 export interface Detection {
-  /** Those found so far: at first only `process`. */
+  /** The isolations that have been found so far. At first that is only `process`. */
   readonly enclosures: Enclosures;
-  /** What is missing for others, as far as they were tried. */
+  /** What is missing for each isolation that was tried and is not available. */
   readonly missing: ReadonlyMap<Isolation, string>;
-  /** As in `OfferedIsolations`. */
+  /** For each isolation, true if it can use overlays, or the reason why not. See `OfferedIsolations`. */
   readonly overlays: ReadonlyMap<Isolation, true | string>;
   /** Resolves once everything was tried. */
   readonly complete: Promise<void>;

@@ -72,7 +72,8 @@ const specification = z.strictObject({
 export type Specification = z.output<typeof specification>;
 
 /**
- * @returns null if the file describes other devices than GPUs
+ * Reads and validates a CDI file.
+ * @returns null if the file describes devices other than GPUs
  * @throws a Rejection that names the field at fault, or the error of the system or of the YAML parser
  */
 export function readGpuSpecification(file: string): Specification | null {

@@ -28,15 +28,15 @@ export interface SeccompArgument {
   readonly op: string;
 }
 
-/** Runtimes need it themselves. */
+/** The library that compiles filters. It is installed because container runtimes need it themselves. */
 const LIBRARY = 'libseccomp.so.2';
 const EPERM = 1;
-/** In the order of `enum scmp_compare`, which begins with 1. */
+/** The comparison operators, in the order of `enum scmp_compare`, which begins with 1. */
 const OPERATORS = ['NE', 'LT', 'LE', 'EQ', 'GE', 'GT', 'MASKED_EQ'].map((name) => `SCMP_CMP_${name}`);
 /** The size of `struct scmp_arg_cmp`. */
 const ARGUMENT_BYTES = 24;
 const ARGUMENTS_MAX = 6;
-/** For a name that this version of the library does not know. The default action applies to such a call. */
+/** The number for a name that this version of the library does not know. The default action applies to such a call. */
 const UNKNOWN_CALL = -1;
 
 /**
@@ -61,7 +61,7 @@ export async function compileSeccomp(profile: SeccompProfile, makeMemoryFile: Ma
   });
   const exportFilter = library.getFunction('seccomp_export_bpf', { return: 'i32', arguments: ['pointer', 'i32'] });
 
-  function textOf(text: string): bigint {
+  function toCString(text: string): bigint {
     names.reset(1, text.length);
     return names.string(text);
   }
@@ -70,7 +70,7 @@ export async function compileSeccomp(profile: SeccompProfile, makeMemoryFile: Ma
   const filter = library.getFunction('seccomp_init', { return: 'pointer', arguments: ['u32'] })(usual);
   try {
     for (const name of profile.architectures ?? []) {
-      const architecture = resolveArchitecture(textOf(name.replace('SCMP_ARCH_', '').toLowerCase()));
+      const architecture = resolveArchitecture(toCString(name.replace('SCMP_ARCH_', '').toLowerCase()));
       expect('seccomp_arch_add', addArchitecture(filter, architecture), [-constants.errno.EEXIST]);
     }
     for (const { names: calls, action, errnoRet, args = [] } of profile.syscalls) {
@@ -78,7 +78,7 @@ export async function compileSeccomp(profile: SeccompProfile, makeMemoryFile: Ma
       if (result === usual) continue;
       writeConditions(conditions.bytes, args);
       for (const name of calls) {
-        const call = resolveName(textOf(name));
+        const call = resolveName(toCString(name));
         if (call === UNKNOWN_CALL) continue;
         expect('seccomp_rule_add_array', addRule(filter, result, call, args.length, conditions.address));
       }
@@ -104,7 +104,9 @@ function actionOf(name: string, errno = EPERM): number {
   throw new Error(`unknown action: ${name}`);
 }
 
-/** All conditions must hold. The library accepts only one for each argument of a call. */
+/**
+ * Encodes the conditions of a rule, all of which must hold. The library accepts only one for each argument of a call.
+ */
 function writeConditions(bytes: Buffer, args: readonly SeccompArgument[]): void {
   for (const [position, { index, value, valueTwo = 0, op }] of args.entries()) {
     const operator = OPERATORS.indexOf(op) + 1;

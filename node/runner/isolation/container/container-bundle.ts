@@ -22,39 +22,42 @@ import { withPrivileges } from './privileged-container.ts';
 
 /** The settings of a container from the spec. */
 export interface WantedContainer {
-  /** Unique in its attempt; `job` for that of the job. */
+  /** A name that is unique in the attempt. The job's own container is called `job`. */
   readonly name: string;
   readonly image: ContainerImage;
   readonly hostname: string;
-  /** Undefined for that of the image. */
+  /** The entrypoint, or undefined for that of the image. */
   readonly entrypoint: readonly string[] | undefined;
   readonly command: readonly string[];
-  /** Undefined for that of the image. */
+  /** The user, or undefined for that of the image. */
   readonly user: string | undefined;
-  /** Added to the environment of the image. */
+  /** The variables that are added to the environment of the image. */
   readonly env: Readonly<Record<string, string>>;
-  /** Null for that of the image. */
+  /** The working directory, or null for that of the image. */
   readonly cwd: string | null;
   readonly shared: readonly SharedPath[];
-  /** Where it sees `Assignment.commandLine`. Default: nowhere. */
+  /** The path at which the container sees `Assignment.commandLine`. By default it does not see it. */
   readonly commandLine?: string;
-  /** Default: none. */
+  /** The GPUs that the container gets. By default it gets none. */
   readonly gpus?: readonly GpuDevice[];
-  /** Present if it is root on the machine. */
+  /** The control group of a privileged container, which is root on the machine. It is absent for all others. */
   readonly privileged?: { readonly group: DelegatedGroup };
 }
 
 /** Linux accepts no more than this as the arguments and the environment of a process. */
 const CONFIG_BYTES_MAX = 2 * 1024 * 1024;
 
-/** The runner process handles nothing else while it makes their folders. */
+/**
+ * The maximum number of volumes of an image. The runner process handles nothing else while it creates their folders.
+ */
 const VOLUMES_MAX = 256;
-/** A container has these from its runtime and from its job. */
+/** Matches the paths that a container gets from its runtime and from its job. */
 const PROVIDED = /^\/(dev|proc|sys|quorate)(\/|$)/;
 
-/** The image of helpers has no homes. */
+/** The home folder of a helper, whose image has none for the borrowed user. */
 const BORROWED_HOME = '/tmp';
 
+/** What a runtime needs to start one container. */
 export interface Bundle {
   readonly process: ContainerProcess;
   /** The `config.json`, in one line that ends with the list of variables. */
@@ -64,12 +67,12 @@ export interface Bundle {
 }
 
 interface Volume extends SharedPath {
-  /** Whether it has the owner of a folder in the image. */
+  /** Whether the volume already has the owner of the folder that it replaces in the image. */
   readonly hasOwner: boolean;
 }
 
 export interface BundleOptions {
-  /** That of the container. Its image is or will be mounted in it. */
+  /** The folder of the container, in which its image is or will be mounted. */
   readonly folder: string;
   /** The files of the image. */
   readonly system: SystemFiles;
@@ -79,12 +82,15 @@ export interface BundleOptions {
   readonly borrowedUser?: ContainerUser;
 }
 
-/** The folder of the files from which a runtime starts the container. */
+/** Returns the folder of the files from which a runtime starts the container. */
 export function bundleFolder({ name }: Pick<WantedContainer, 'name'>): string {
   return `${MEMORY}/${name}`;
 }
 
-/** @throws Rejection `invalidRequest` or a system error */
+/**
+ * Creates the volumes and small files of a container, and returns its configuration.
+ * @throws Rejection `invalidRequest` or a system error
+ */
 export function makeBundle(wanted: WantedContainer, options: BundleOptions): Bundle {
   const { folder, system, seccomp, deviceFiles, borrowedUser } = options;
   const { name, hostname, gpus = [], privileged } = wanted;
@@ -108,12 +114,12 @@ export function makeBundle(wanted: WantedContainer, options: BundleOptions): Bun
   return { process, config, volumes: volumes.filter(({ hasOwner }) => !hasOwner).map(({ source }) => source) };
 }
 
-/** A shell script can then add variables without parsing the text. */
+/** Serializes the configuration with the variables last, so that a shell script can add some without parsing it. */
 function withVariablesLast({ process: { env, ...process }, ...config }: ContainerConfig): string {
   return JSON.stringify({ ...config, process: { ...process, env } });
 }
 
-/** Programs such as ssh refuse to run for a user without an account. */
+/** Creates an /etc/passwd for the user. Programs such as ssh refuse to run for a user without an account. */
 function makeAccountFile({ uid, gid, home }: ContainerUser, folder: string): SharedPath {
   const source = `${folder}/passwd`;
   writeFileSync(source, `${uid === 0 ? 'root' : 'job'}:x:${uid}:${gid}::${home}:/bin/sh\n`);
@@ -137,10 +143,11 @@ function processOf(
 }
 
 /**
- * Makes an empty folder for each volume that an image declares but does not contain. The others need nothing: as an
- * anonymous volume does, they start with the files of the image, are writable, and are removed with the container.
- * A privileged container also gets one for each empty volume, because dockerd cannot keep its overlays on an overlay.
- * @param folder that of the container
+ * Makes an empty folder for each volume that an image declares but does not contain. The other volumes need nothing:
+ * like anonymous volumes, they start with the files of the image, are writable, and are removed with the container. A
+ * privileged container also gets a folder for each empty volume, because dockerd cannot keep its overlays on an
+ * overlay.
+ * @param folder the folder of the container
  * @throws Rejection `invalidRequest` or a system error
  */
 function makeVolumes(
@@ -160,7 +167,7 @@ function makeVolumes(
     const source = `${folder}/volumes/${index}`;
     mkdirSync(source, { recursive: true });
     if (replaced !== null) chownSync(source, replaced.uid, replaced.gid);
-    // Whatever the umask of the node: an entrypoint may switch to another user.
+    // The mode must not depend on the umask of the node, because an entrypoint may switch to another user.
     chmodSync(source, replaced?.mode ?? 0o755);
     return { source, destination, hasOwner: replaced !== null };
   });
@@ -171,6 +178,7 @@ function findEmptyFolder(system: SystemFiles, path: string): Stats | null {
     const found = pathInside(system, path);
     return readdirSync(found).length === 0 ? statSync(found) : null;
   } catch {
+    // A path that is missing, unreadable or not a folder is no empty folder.
     return null;
   }
 }

@@ -4,8 +4,8 @@ import type { ContainerUser } from '../users/container-user.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
 
 /**
- * As podman's defaults: enough for package managers and for servers that drop the privileges they start with. The
- * numbers are those of linux/capability.h.
+ * The capabilities of containers, with their numbers from linux/capability.h. They are podman's defaults, which are
+ * enough for package managers and for servers that drop the privileges they start with.
  */
 const CAPABILITY_NUMBERS = {
   CAP_CHOWN: 0n,
@@ -55,7 +55,7 @@ const SYSTEM_MOUNTS = [
 export interface SharedPath {
   readonly source: string;
   readonly destination: string;
-  /** By default the container may change it. */
+  /** Set if the container may only read the path. By default it may change it. */
   readonly access?: 'readOnly';
 }
 
@@ -121,7 +121,9 @@ export function containerConfig(
   };
 }
 
-/** The part of it that describes a process, also for one that enters a running container. */
+/**
+ * Returns the part of a `config.json` that describes a process. A process that enters a running container needs it too.
+ */
 export function processConfig(
   { command, env, cwd, user }: ContainerProcess,
   terminal: 'none' | 'ofRuntime',
@@ -139,7 +141,10 @@ export function processConfig(
   };
 }
 
-/** Only root has capabilities from the beginning; others can gain them through programs such as sudo. */
+/**
+ * Returns the capability sets of a process. Only root has capabilities from the beginning; other users can gain them
+ * through programs such as sudo.
+ */
 export function capabilitySets(bounding: readonly string[], { uid }: ContainerUser): object {
   const held = uid === 0 ? bounding : [];
   return { bounding, permitted: held, effective: held };
@@ -149,7 +154,10 @@ function mount(type: string, destination: string, options: readonly string[]): M
   return { type, source: type, destination, options };
 }
 
-/** @param lines `NAME=VALUE` each; the last one of a name applies, and a name alone sets nothing */
+/**
+ * Parses lines of the form `NAME=VALUE`. The last line for a name applies, and a name alone sets nothing.
+ * @param lines `NAME=VALUE` each; the last one of a name applies, and a name alone sets nothing
+ */
 export function variablesOf(lines: readonly string[]): Record<string, string> {
   return Object.fromEntries(
     lines.flatMap((line) => {
@@ -160,8 +168,8 @@ export function variablesOf(lines: readonly string[]): Record<string, string> {
 }
 
 /**
- * What a container runs, as `docker run` decides it: the command follows the entrypoint, and the image's own command
- * applies only together with its own entrypoint.
+ * Returns what a container runs, as `docker run` decides it: the command follows the entrypoint, and the image's own
+ * command applies only together with its own entrypoint.
  * @param entrypoint undefined for that of the image
  */
 export function commandIn(
@@ -173,12 +181,15 @@ export function commandIn(
   return [...withoutReset(words), ...(command.length > 0 || entrypoint !== undefined ? command : image.command)];
 }
 
-/** Dockerfiles and GitLab write `[""]` for no entrypoint. */
+/** Returns an empty list for `[""]`, which Dockerfiles and GitLab write for no entrypoint. */
 function withoutReset(entrypoint: readonly string[]): readonly string[] {
   return entrypoint.length === 1 && entrypoint[0] === '' ? [] : entrypoint;
 }
 
-/** By these a shell in the container can run what `commandIn` returns: each has the words of a command, quoted. */
+/**
+ * Returns the variables with which a shell in the container can run what `commandIn` returns. Each has the quoted words
+ * of a command.
+ */
 export function commandVariables({ entrypoint, command }: ContainerImage): Readonly<Record<string, string>> {
   return {
     QUORATE_ENTRYPOINT: withoutReset(entrypoint).map(quote).join(' '),

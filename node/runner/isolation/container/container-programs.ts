@@ -8,7 +8,7 @@ export interface ContainerRuntime {
   readonly options: readonly string[];
   /** The program `nsenter`, by which others see the mounts of a container. */
   readonly enterMounts: string;
-  /** Folders of the machine that it must not see. */
+  /** The folders of the machine that the runtime must not see. */
   readonly hidden: readonly string[];
 }
 
@@ -22,8 +22,9 @@ export interface EngineProgram {
 }
 
 /**
- * The groups of the job are made by the runner, and a container sees them read-only. `--rootless` makes runc accept that.
- * Prefers crun, which starts a container in a fraction of the time. Null: neither is installed, or no `nsenter`.
+ * Finds the container runtime, and prefers crun, which starts a container in a fraction of the time. The runner creates
+ * the control groups of the job, and a container sees them read-only; `--rootless` makes runc accept that.
+ * @returns null if `nsenter` or both runtimes are missing
  */
 export function findRuntime(path: string): ContainerRuntime | null {
   const nsenter = findCommand('nsenter', { path, cwd: '/' });

@@ -6,13 +6,16 @@ import { createMakeMemoryFile, type MakeMemoryFile } from '../../system/memory-f
 import { type HolderDependencies, startHolder } from '../network/namespace-holder.ts';
 import { type Hold, openUserNamespace, type UserNamespace } from '../users/user-namespace.ts';
 
-/** The root of containers, for a runner process without root. */
+/** The means by which a runner process without root acts as root of the user namespace of its containers. */
 export interface ContainerRoot extends UserNamespace {
   readonly runHelper: RunHelper;
   readonly makeMemoryFile: MakeMemoryFile;
 }
 
-/** @returns null if this process is root itself; a string describes what is missing */
+/**
+ * Opens the user namespace of containers.
+ * @returns null if this process is root itself, or a string that describes what is missing
+ */
 export async function openContainerRoot(launcher: Launcher): Promise<ContainerRoot | string | null> {
   if (process.getuid?.() === 0) return null;
   if (process.platform !== 'linux' || launcher.name !== 'posixSpawn') return 'they need Linux on x86-64 or arm64';
@@ -41,17 +44,23 @@ function holdWith(dependencies: HolderDependencies): Hold {
     });
 }
 
-/** Removes a folder with files of containers. @returns why it failed, or null */
+/**
+ * Removes a folder with files of containers.
+ * @returns why it failed, or null
+ */
 export async function removeAsRoot(root: ContainerRoot | string | null, folder: string): Promise<string | null> {
   if (root === null || typeof root === 'string') return root ?? 'root cannot remove it either';
   return (await root.runHelper([...root.within, 'rm', '-rf', '--', folder])).problem;
 }
 
+/** The maximum number of unreadable folders that one measurement covers. */
 const CLOSED_MAX = 1_000;
-/** In KiB. The seconds limit it on a slow disk. */
+/** The script that prints the total size of its arguments in KiB. The timeout limits it on a slow disk. */
 const MEASURE = 'timeout 2 du -sk --total -- "$@" | tail -n 1';
 
-/** As `diskUsage`, also for the bytes in folders that only users of a container may read. */
+/**
+ * Measures a folder like `diskUsage`, and includes the bytes in folders that only the users of a container may read.
+ */
 export async function diskUsageAsRoot(
   root: ContainerRoot | string | null,
   folder: string,

@@ -10,11 +10,11 @@ import type { ContainerRuntime } from './container-programs.ts';
 /** The system calls that containers may use. */
 export interface ContainerSeccomp {
   readonly profile: SeccompProfile;
-  /** The same profile, compiled, in base64; null if the runtime does that. */
+  /** The same profile, compiled and in base64, or null if the runtime compiles it. */
   readonly filter: string | null;
 }
 
-/** Where podman's packages install it: the system calls that containers may use. */
+/** The path at which podman's packages install the profile of the system calls that containers may use. */
 const PROFILE = '/usr/share/containers/seccomp.json';
 
 interface Profile {
@@ -36,7 +36,10 @@ interface Conditions {
   readonly arches?: readonly string[];
 }
 
-/** Few kernels offer it, and the runtime needs a quarter less time for the profile without it. */
+/**
+ * An architecture that is left out. Few kernels offer it, and without it the runtime needs a quarter less time for the
+ * profile.
+ */
 const UNUSED = 'SCMP_ARCH_X32';
 
 const ARCHITECTURES: Readonly<Record<string, { readonly seccomp: string; readonly image: string }>> = {
@@ -44,17 +47,19 @@ const ARCHITECTURES: Readonly<Record<string, { readonly seccomp: string; readonl
   arm64: { seccomp: 'SCMP_ARCH_AARCH64', image: 'arm64' },
 };
 
-/** The kernel ignores the rest of these arguments. */
+/**
+ * The mask for the lower 32 bits of an argument. The kernel ignores the upper bits of the arguments that are checked.
+ */
 const LOWER_HALF = 0xffffffff;
 
 const UNKNOWN = { seccomp: 'SCMP_ARCH_NATIVE', image: process.arch };
 
 const { EPERM, ENOSYS } = constants.errno;
 
-/** The rules of `seccompProgram`. */
+/** The rules of `seccompProgram`, in the form of a profile. */
 const REFUSED_IN_SANDBOXES: readonly SeccompRule[] = [
   refuse(REFUSED_CALLS, EPERM),
-  // Its flags are in memory, which a filter cannot read; libraries then use clone.
+  // The flags of clone3 are in memory, which a filter cannot read. After ENOSYS, libraries use clone instead.
   refuse(['clone3'], ENOSYS),
   ...splitFlags(NEW_NAMESPACES).map((flag) => refuseWith('clone', { index: 0, mask: flag, value: flag })),
   ...[TIOCSTI, TIOCLINUX].map((value) => refuseWith('ioctl', { index: 1, mask: LOWER_HALF, value })),
@@ -77,8 +82,8 @@ export async function prepareSeccomp(
 }
 
 /**
- * The part of podman's profile that applies to this processor and to containers with these capabilities, as OCI runtimes
- * expect it. Without podman's, a shorter one that refuses what jobs in sandboxes cannot use either.
+ * Returns the part of podman's profile that applies to this processor and to containers with these capabilities, as OCI
+ * runtimes expect it. If that profile is missing, it returns a shorter one that refuses what sandboxes refuse.
  */
 export function readSeccompProfile(capabilities: readonly string[], path: string = PROFILE): SeccompProfile {
   const { seccomp, image } = ARCHITECTURES[process.arch] ?? UNKNOWN;
@@ -104,7 +109,10 @@ export function readSeccompProfile(capabilities: readonly string[], path: string
   };
 }
 
-/** Passes each rename to a listener, as `renameFilter` does. @param listenerPath the socket to which the runtime sends the listener */
+/**
+ * Returns a profile that passes each rename to a listener, as `renameFilter` does.
+ * @param listenerPath the socket to which the runtime sends the listener
+ */
 export function notifyOfRenames(profile: SeccompProfile, listenerPath: string): SeccompProfile {
   const isOther = (name: string): boolean => !RENAME_CALLS.some((call) => call === name);
   const others = profile.syscalls
@@ -117,6 +125,7 @@ function readProfile(path: string): Profile | null {
   try {
     return JSON.parse(readFileSync(path, 'utf8')) as Profile;
   } catch {
+    // The file is missing where podman is not installed. The caller then uses the rules of sandboxes.
     return null;
   }
 }

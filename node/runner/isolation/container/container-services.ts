@@ -20,13 +20,19 @@ const HIGHEST_PORT = 65_535;
 export interface Service {
   readonly container: Omit<WantedContainer, 'shared'>;
   readonly hostNames: readonly string[];
-  /** A `daemon` of Docker is privileged too. A `deniedDaemon` is not, and usually ends at once. */
+  /**
+   * How the service runs. A `daemon` is a privileged Docker daemon. A `deniedDaemon` is one without privileges, and
+   * usually ends at once.
+   */
   readonly kind: 'ordinary' | 'privileged' | 'daemon' | 'deniedDaemon';
   /** What the job does if the service ends before it listens. */
   readonly onEarlyEnd: 'fail' | 'warn' | 'ignore';
 }
 
-/** @param images of the services, in the order of the spec */
+/**
+ * Returns the services of a job.
+ * @param images the images of the services, in the order of the spec
+ */
 export function servicesOf(specs: readonly ServiceSpec[], images: readonly ContainerImage[]): readonly Service[] {
   const taken = new Set(specs.flatMap(aliasesOf).map((alias) => alias.toLowerCase()));
   return specs.flatMap((spec, index) => {
@@ -40,9 +46,14 @@ export function servicesOf(specs: readonly ServiceSpec[], images: readonly Conta
     const env = { HOSTNAME: hostname, ...spec.env };
     const container = { name, image, hostname, entrypoint, command, env, user: undefined, cwd: null };
     const kind = kindOf(spec);
-    const onEarlyEnd = kind === 'deniedDaemon' ? 'ignore' : spec.optional ? 'warn' : 'fail';
+    const onEarlyEnd = reactionToEarlyEnd(kind, spec);
     return [{ container, hostNames: [...new Set([hostname, ...hostNames])], kind, onEarlyEnd }];
   });
+}
+
+function reactionToEarlyEnd(kind: Service['kind'], { optional }: ServiceSpec): Service['onEarlyEnd'] {
+  if (kind === 'deniedDaemon') return 'ignore';
+  return optional ? 'warn' : 'fail';
 }
 
 function kindOf({ image, privileged }: ServiceSpec): Service['kind'] {
@@ -50,7 +61,7 @@ function kindOf({ image, privileged }: ServiceSpec): Service['kind'] {
   return privileged ? 'privileged' : 'ordinary';
 }
 
-/** A service is ready once it listens on one of these. */
+/** Returns the ports that are awaited. A service is ready once it listens on one of them. */
 function awaitedPorts({ container: { image, env }, kind }: Service): readonly number[] {
   const variables = Object.entries({ ...variablesOf(image.env), ...env });
   // As in gitlab-runner, the name may have any case.
@@ -61,8 +72,8 @@ function awaitedPorts({ container: { image, env }, kind }: Service): readonly nu
 }
 
 /**
- * The host names that are made of the name of an image, as GitLab does it: `postgres:16` is `postgres`, and `team/db:1`
- * is `team-db` and `team__db`.
+ * Returns the host names that GitLab derives from the name of an image: `postgres:16` gives `postgres`, and `team/db:1`
+ * gives `team-db` and `team__db`.
  */
 function namesOfImage(image: string): readonly string[] {
   const parts = image
@@ -73,7 +84,7 @@ function namesOfImage(image: string): readonly string[] {
   return [...new Set([parts.join('-'), parts.join('__')])];
 }
 
-/** The contents of /etc/hosts. Each name has its own lines, because musl reads only 511 bytes of a line. */
+/** Returns the contents of /etc/hosts. Each name has its own lines, because musl reads only 511 bytes of a line. */
 export function hostsFileOf(names: readonly string[]): string {
   return [...new Set(['localhost', ...names])].map((name) => `127.0.0.1 ${name}\n::1 ${name}\n`).join('');
 }
@@ -85,7 +96,10 @@ const LOG_LINES = { beforeJob: 50, afterJob: 15 };
 const LOG_BYTES = 32 * 1024;
 const BASE64_LINE = /^\s*(?:[\w+/=-]{4})+\s*$/;
 
-/** The last output of the services, for the log of their job. @throws a system error */
+/**
+ * Returns the last output of the services, for the log of their job.
+ * @throws a system error
+ */
 export function lastOutputOf(services: readonly Service[], folder: string): string {
   const count = existsSync(`${folder}/job.pid`) ? LOG_LINES.afterJob : LOG_LINES.beforeJob;
   const texts = services.map(({ container: { name, hostname } }) => {
@@ -106,7 +120,8 @@ function readLastLines(path: string, count: number): string {
   try {
     const text = bytes.toString('utf8', 0, readSync(fd, bytes, { position: size - bytes.length }));
     const lines = text.replace(/\n$/, '').split('\n');
-    // The end of a secret is not masked without its start, so the output begins neither in a line nor in wrapped base64.
+    // The end of a secret is not masked without its start. So the excerpt must begin neither within a line nor within
+    // wrapped base64.
     let first = Math.max(lines.length - count, size > LOG_BYTES ? 1 : 0);
     while (first > 0 && BASE64_LINE.test(lines[first] ?? '')) first += 1;
     return lines.slice(first).join('\n');
@@ -158,12 +173,12 @@ for service in $services; do
 done
 exec "$@"`;
 
-/** The beginning of a command that starts the services, and then runs the rest. */
+/** Returns the beginning of a command that starts the services, and then runs the rest. */
 export function startServices(services: readonly Service[], { layout, runtime }: StartPlace): readonly string[] {
   if (services.length === 0) return [];
   const texts = services.map((service) => {
     const { name, hostname } = service.container;
-    // As /proc/net/tcp has them.
+    // /proc/net/tcp shows ports as four hexadecimal digits.
     const inHex = awaitedPorts(service).map((port) => port.toString(16).toUpperCase().padStart(4, '0'));
     return `${name}:${inHex.join('|')}:${service.onEarlyEnd}:${hostname}`;
   });

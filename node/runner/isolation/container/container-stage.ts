@@ -16,7 +16,7 @@ export interface StagedContainers {
   readonly layout: AttemptLayout;
   /** The working directory of the job, inside its work folder. */
   readonly cwd: string;
-  /** Shown in the list of mounts. */
+  /** The name that the list of mounts shows. */
   readonly mountName: string;
   /** Whether the work folder of the job becomes an overlay. */
   readonly hasOverlay: boolean;
@@ -25,27 +25,33 @@ export interface StagedContainers {
 /** Where the containers of an attempt start: their images are mounted there, and their bundles are in `MEMORY`. */
 export interface ContainerStage {
   readonly process: ContainerProcess;
-  /** As in `Preparation`. */
+  /** The user who may open the job's streams again. See `Preparation`. */
   readonly owner?: { readonly uid: number; readonly gid: number };
-  /** The command that runs another there. @param fd the descriptor of the first file */
+  /**
+   * Returns a command that runs another one on this stage.
+   * @param fd the descriptor that the first of `files` will have
+   */
   enter(command: readonly string[], fd: number): readonly string[];
-  /** For `LaunchRequest.files`. */
+  /** The files that must be passed in `LaunchRequest.files`. */
   readonly files: readonly string[];
   start<Result>(launch: () => Result): Result;
-  /** Options of `nsenter` for a further process. */
+  /** The options with which `nsenter` starts a further process on this stage. */
   readonly namespaces: readonly string[];
   /** The beginning of a command that runs the rest with streams that the user of the job may open again. */
   readonly giveStreams: readonly string[];
-  /** As in `Preparation`. */
+  /** Runs after the job's processes have ended, and before the end is reported. See `Preparation`. */
   readonly settle?: (done: () => void) => void;
-  /** May be called again. */
+  /** Releases what the stage holds. It may be called repeatedly. */
   close(): void;
 }
 
-/** @throws Rejection `invalidRequest` or a system error. Nothing is left open then */
+/**
+ * Prepares the containers of an attempt for their start.
+ * @throws Rejection `invalidRequest` or a system error, in which case nothing is left open
+ */
 export type MakeStage = (containers: StagedContainers) => ContainerStage;
 
-/** That of a container. Its image is mounted in it. */
+/** Returns the folder of a container, in which its image is mounted. */
 export function folderIn(
   { container }: Pick<AttemptLayout, 'container'>,
   { name }: Pick<WantedContainer, 'name'>,
@@ -53,7 +59,7 @@ export function folderIn(
   return `${container}/${name}`;
 }
 
-/** For a runner process of root, which mounts the images itself. */
+/** Creates the stages for a runner process of root, which mounts the images itself. */
 export function createRootStages(
   { mountPrivately, seccomp }: { readonly mountPrivately: MountPrivately; readonly seccomp: ContainerSeccomp },
   { hidden }: Pick<ContainerRuntime, 'hidden'>,

@@ -11,6 +11,7 @@ import { bundleFolder } from './container-bundle.ts';
 /** The names of the containers besides the services. */
 export const CONTAINERS = { before: 'before', job: 'job', after: 'after' } as const;
 
+/** What the steps that start containers need to know about the attempt. */
 export interface StartPlace {
   readonly layout: AttemptLayout;
   /** The call of the runtime, without its command. Its words contain no blanks. */
@@ -21,12 +22,15 @@ export interface StartPlace {
 
 const SHELL = '/bin/sh';
 
-/** The file in which a container gets further variables, as `NAME=VALUE` with a NUL after each. */
+/** Returns the file in which a container gets further variables, as `NAME=VALUE` with a NUL after each. */
 export function variablesFile(name: string): string {
   return `${bundleFolder({ name })}/variables`;
 }
 
-/** Turns the output of `od -tu1` for such a file into JSON strings, each after a comma. No input can end a string early. */
+/**
+ * An awk program that turns the output of `od -tu1` for a `variablesFile` into JSON strings, each after a comma. No
+ * input can end a string early.
+ */
 const TO_JSON = `{
   for (i = 1; i <= NF; i++) {
     if (!isOpen) printf ",\\""
@@ -39,21 +43,25 @@ const TO_JSON = `{
 END { if (isOpen) printf "\\"" }`;
 
 /**
- * `append_to_env NAME TEXT` continues the list of variables with which the `config.json` of a container ends. Of equal
- * names, runtimes use the last one. The values may be secret, so they are in the arguments of no process.
+ * The shell function `append_to_env NAME TEXT`, which extends the list of variables at the end of a container's
+ * `config.json`. If a name occurs twice, runtimes use the last value. The values may be secret, so they appear in the
+ * arguments of no process.
  */
 const APPEND_TO_ENV = `append_to_env() {
   config=$(cat "${bundleFolder({ name: '$1' })}/config.json") &&
     printf '%s%s]}}' "\${config%]??}" "$2" >"${bundleFolder({ name: '$1' })}/config.json"
 }`;
 
-/** Arguments: the builds folder, its mount point, and the file for the reason of a failure. */
+/**
+ * The script of `mountBuildsFolder`. Its arguments are the builds folder, its mount point, and the file for the reason
+ * of a failure.
+ */
 const MOUNT_BUILDS = `
 problem=$(mount --internal-only --no-mtab --bind "$1" "$2" 2>&1) || { echo "$problem" >"$3"; exit 1; }
 shift 3
 exec "$@"`;
 
-/** Where the containers take the builds folder from. */
+/** Returns the path from which the containers mount the builds folder. */
 export function buildsMountPoint({ container }: AttemptLayout): string {
   return `${container}/${BUILDS_FOLDER}`;
 }
@@ -67,7 +75,10 @@ export function mountBuildsFolder(layout: AttemptLayout): readonly string[] {
   return [SHELL, '-c', MOUNT_BUILDS, SHELL, ...paths];
 }
 
-/** Arguments: the command that runs the helper, its standard input, and the containers that it may give variables. */
+/**
+ * The script of `runBefore`. Its arguments are the command that runs the helper, its standard input, and the containers
+ * to which it may give variables.
+ */
 const RUN_BEFORE = `${APPEND_TO_ENV}
 helper=$1 stdin=$2 names=$3
 shift 3
@@ -89,8 +100,9 @@ export function runBefore(place: StartPlace, receivers: readonly string[]): read
 }
 
 /**
- * Once the job has ended, its pid may be used again. So the file gets a number that no process has.
- * Arguments: the command that runs the helper, its standard input, the job's pid file, and the command that runs the job.
+ * The script of `runAfter`. Its arguments are the command that runs the helper, its standard input, the job's pid file,
+ * and the command that runs the job. Once the job has ended, its pid may be used again, so the script writes a number
+ * that no process has to the pid file.
  */
 const RUN_AFTER = `${APPEND_TO_ENV}
 helper=$1 stdin=$2 pid=$3
@@ -115,7 +127,7 @@ export function runJob({ layout, runtime }: StartPlace): readonly string[] {
   return [...runtime, ...log, ...runArguments(layout, CONTAINERS.job)];
 }
 
-/** Has the pid of the first process in a container. */
+/** Returns the file that holds the pid of a container's first process. */
 export function pidFile({ container }: AttemptLayout, name: string): string {
   return `${container}/${name}.pid`;
 }

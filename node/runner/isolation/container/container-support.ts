@@ -28,19 +28,20 @@ const TRIAL_PROGRAMS = ['/bin', '/lib', '/lib64', '/usr/bin', '/usr/lib', '/usr/
 
 export interface ContainerSupportDependencies {
   readonly logger: Logger;
-  /** A string describes what is missing. */
+  /** The networks for jobs, or a string that describes what is missing. */
   readonly networks: JobNetworks | string;
   readonly remover: Pick<Remover, 'remove'>;
-  /** Null if this process is root; a string describes what is missing. */
+  /** The root of containers. It is null if this process is root, or a string that describes what is missing. */
   readonly root: ContainerRoot | string | null;
   readonly tryEnclosure: TryEnclosure;
   readonly openRenames: () => Promise<FolderRenames>;
 }
 
 /**
- * Finds out whether jobs can run in containers here, by starting one. The node tries what stores images.
+ * Finds out whether jobs can run in containers here, by starting one. The node itself checks the engine that stores
+ * images.
  * @param folder where attempts have their folders
- * @returns how, or what is missing
+ * @returns the isolation, or a string that describes what is missing
  */
 export async function detectContainers(
   { logger, networks, remover, root, tryEnclosure, openRenames }: ContainerSupportDependencies,

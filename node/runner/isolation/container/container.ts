@@ -43,7 +43,7 @@ const NO_GPUS = 'this machine does not have enough GPUs for containers: /etc/cdi
 /** The descriptor of the first of `LaunchRequest.files`. */
 const FIRST_FILE = 3;
 
-/** As glibc and container engines number the real-time signals. */
+/** The first and the last real-time signal, as glibc and container engines number them. */
 const RTMIN = 34;
 const RTMAX = 64;
 
@@ -127,7 +127,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
   const give = user.uid === 0 ? [] : giveInputs(layout, assignment, user);
   const mount = mountInputs(assignment, layout, dependencies.renames);
   const argv = stage.enter(network.enter([...mount, ...give, ...start], FIRST_FILE), FIRST_FILE + network.files.length);
-  // By this variable the processes of an attempt are found after their runner process has died.
+  // This variable identifies the processes of an attempt after their runner process has died.
   const env = { PATH: DEFAULT_PATH, QUORATE_OUTPUTS: layout.outputs };
   const names = [...Object.values(CONTAINERS), ...services.map(({ container }) => container.name)];
   let entered = 0;
@@ -176,7 +176,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
   };
 }
 
-/** The command that starts all containers of the attempt, in their order. */
+/** Returns the command that starts all containers of the attempt, in their order. */
 function startCommand(
   { assignment, images }: Wanted,
   services: readonly Service[],
@@ -198,7 +198,8 @@ function receiversOfVariables(services: readonly Service[]): readonly string[] {
 }
 
 /**
- * The program of an image ends its children in its own way. A command of the job, such as a shell script, may not.
+ * Returns the signals that stop a job whose image has a StopSignal, or null. The image's own program ends its children
+ * in its own way. A command of the job, such as a shell script, may not, so its other processes get TERM.
  * @throws Rejection `invalidRequest`
  */
 function stopSignalFor({ spec }: Assignment, image: ContainerImage): StopSignal | null {
@@ -246,12 +247,15 @@ function makeStage(dependencies: ContainerDependencies, all: Wanted, services: r
 function makeCertificateFolder(folder: string): SharedPath {
   const source = `${folder}/certificates`;
   mkdirSync(source);
-  // As in those images, whose daemon and client may have any user.
+  // The folder has the same mode as in Docker's images, whose daemon and client may have any user.
   chmodSync(source, 0o1777);
   return { source, destination: CERTIFICATES };
 }
 
-/** The containers of a job share its network, so all names lead to the loopback interface. */
+/**
+ * Creates the hosts and resolver files. The containers of a job share its network, so all names lead to the loopback
+ * interface.
+ */
 function networkFiles(folder: string, names: readonly string[]): readonly SharedPath[] {
   const hosts = `${folder}/hosts`;
   const resolver = `${folder}/resolv.conf`;
@@ -274,12 +278,15 @@ function enteringProcess(
   return processConfig(process, hasTerminal({ env }) ? 'ofRuntime' : 'none');
 }
 
-/** Only a process with a terminal has this variable. */
+/** Returns whether a process has a terminal. Only such a process has the variable TERM. */
 function hasTerminal({ env }: Pick<EnteringProcess, 'env'>): boolean {
   return 'TERM' in env;
 }
 
-/** Why the container of the job could not be started; null if it was. An end if that is the fault of the machine. */
+/**
+ * Returns why the job's container could not be started, or null if it was. The result is an `AttemptEnd` if the machine
+ * is at fault.
+ */
 export function failureIn(folder: string, network: Pick<JobNetwork, 'problem'>): string | AttemptEnd | null {
   const unprepared = `${folder}/unprepared`;
   const failure = `${folder}/failure`;
@@ -298,17 +305,18 @@ export function failureIn(folder: string, network: Pick<JobNetwork, 'problem'>):
   return errors.map(({ msg }) => msg).at(-1) ?? null;
 }
 
-/** Nothing for a line that is damaged, as the last one is on a full disk. */
+/** Parses a line of the runtime's log. */
 function readLogLine(text: string): readonly LogLine[] {
   try {
     return [JSON.parse(text) as LogLine];
   } catch {
+    // A line may be empty or damaged, as the last one is on a full disk.
     return [];
   }
 }
 
 /**
- * The number of the signal that an image wants instead of TERM, or null.
+ * Returns the number of the signal that an image wants instead of TERM, or null.
  * @throws Rejection `invalidRequest`
  */
 export function imageStopSignal({ stopSignal = '' }: Pick<ContainerImage, 'stopSignal'>): number | null {
@@ -319,7 +327,7 @@ export function imageStopSignal({ stopSignal = '' }: Pick<ContainerImage, 'stopS
   throw new Rejection('invalidRequest', text, { field: 'image' });
 }
 
-/** NaN if the name is unknown. */
+/** Returns the number of a signal whose name lacks the prefix SIG, or NaN if the name is unknown. */
 function signalNumber(name: string): number {
   if (/^\d+$/.test(name)) return Number(name);
   if (/^RTMIN(\+\d+)?$/.test(name)) return RTMIN + Number(name.slice('RTMIN'.length));

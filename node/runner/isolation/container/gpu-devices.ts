@@ -11,9 +11,9 @@ const ALL = '=all';
 
 /** A GPU of this machine, as a container gets it. */
 export interface GpuDevice {
-  /** `KIND=NAME` */
+  /** The qualified name, in the form `KIND=NAME`. */
   readonly name: string;
-  /** The same object for all devices of a file. */
+  /** The edits that all devices of a file share. They all refer to the same object. */
   readonly common: Edits;
   readonly own: Edits;
 }
@@ -23,13 +23,13 @@ interface Dependencies {
 }
 
 export interface FoundGpus {
-  /** Under all of their names. */
+  /** The GPUs, each once for every name that it has. */
   readonly named: readonly GpuDevice[];
   /** Why a file or a device is not used, for the user of a job. */
   readonly problems: readonly string[];
 }
 
-/** The GPUs that the CDI files describe. */
+/** Returns the GPUs that the CDI files describe. */
 export function findGpus({ logger }: Dependencies, folders: readonly string[] = FOLDERS): FoundGpus {
   const problems: string[] = [];
   const names = new Set<string>();
@@ -56,14 +56,17 @@ export function findGpus({ logger }: Dependencies, folders: readonly string[] = 
   return { named, problems };
 }
 
-/** Each GPU under the first of its names. */
+/** Returns each GPU only once, under the first of its names. */
 export function distinctGpus(named: readonly GpuDevice[]): readonly GpuDevice[] {
   const devices: GpuDevice[] = [];
   for (const device of named) if (!devices.some((other) => overlap(device, other))) devices.push(device);
   return devices;
 }
 
-/** @throws as `readGpuSpecification` */
+/**
+ * Returns the GPUs of one CDI file.
+ * @throws the errors of `readGpuSpecification`
+ */
 function gpusIn(path: string): readonly GpuDevice[] {
   const specification = readGpuSpecification(path);
   if (specification === null) return [];
@@ -73,8 +76,8 @@ function gpusIn(path: string): readonly GpuDevice[] {
 }
 
 /**
- * Whether two devices are the same hardware, or one is a part of the other. A shared file alone does not show that: the
- * partitions of a GPU all have its file, besides their own.
+ * Returns whether two devices are the same hardware, or one is a part of the other. A shared file alone does not show
+ * that: the partitions of a GPU all have its file, besides their own.
  */
 function overlap(a: GpuDevice, b: GpuDevice): boolean {
   const first = deviceFilesOf(a);
@@ -93,11 +96,15 @@ function filesIn(folder: string): readonly string[] {
     const names = readdirSync(folder).filter((name) => /\.(json|yaml)$/.test(name));
     return names.toSorted().map((name) => join(folder, name));
   } catch {
+    // Most machines do not have these folders.
     return [];
   }
 }
 
-/** Gives each GPU to one container at a time, as the files describe it then: a driver update rewrites them. */
+/**
+ * Gives each GPU to one container at a time. It reads the CDI files again when they change, because a driver update
+ * rewrites them.
+ */
 export class GpuAllocator {
   readonly #dependencies: Dependencies;
   readonly #folders: readonly string[];
@@ -109,7 +116,10 @@ export class GpuAllocator {
     this.#folders = folders;
   }
 
-  /** Null: there are not enough. @param among `Device.cdi` of the only ones that may be taken */
+  /**
+   * Reserves GPUs, or returns null if too few are free.
+   * @param among the `Device.cdi` values of the only GPUs that may be reserved
+   */
   take(count: number, among?: readonly (string | number)[]): readonly GpuDevice[] | null {
     if (count === 0) return [];
     const { named } = this.#found();
@@ -124,7 +134,10 @@ export class GpuAllocator {
     return chosen;
   }
 
-  /** Those of the files as `take` last read them. An older description may then have taken the place of a file. */
+  /**
+   * The problems that `take` found when it last read the files. An older description may have taken the place of a file
+   * that has a problem.
+   */
   get problems(): readonly string[] {
     return this.#known?.problems ?? [];
   }

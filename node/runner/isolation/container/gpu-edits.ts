@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs';
+import { type Stats, statSync } from 'node:fs';
 import { posix } from 'node:path';
 import type { ContainerUser } from '../users/container-user.ts';
 import type { DeviceMount, DeviceNode, Edits } from './cdi-specification.ts';
@@ -8,7 +8,7 @@ import type { GpuDevice } from './gpu-devices.ts';
 /** In a user namespace no device files can be created, so those of the machine are mounted. */
 export type DeviceFiles = 'created' | 'mounted';
 
-/** For a mount without options. */
+/** The options for a mount that specifies none. */
 const READ_ONLY = ['ro', 'nosuid', 'nodev'];
 
 /** Adds the variables and groups of GPUs. Their variables replace others, as with podman and Docker. */
@@ -22,7 +22,10 @@ export function processWithGpus(process: ContainerProcess, gpus: readonly GpuDev
   };
 }
 
-/** Adds the device files, mounts and hooks of GPUs. @throws a system error if a device is missing */
+/**
+ * Adds the device files, mounts and hooks of GPUs.
+ * @throws a system error if a device is missing
+ */
 export function configWithGpus(
   config: ContainerConfig,
   gpus: readonly GpuDevice[],
@@ -41,13 +44,19 @@ export function configWithGpus(
   const mounts = lastOfEach([...config.mounts, ...added], ({ destination }) => destination);
   const devices = deviceFiles === 'created' ? nodes.map((node) => deviceOf(node, user)) : [];
   const hooks: Record<string, object[]> = {};
-  for (const { hookName, ...hook } of edits.flatMap((edit) => edit.hooks ?? [])) (hooks[hookName] ??= []).push(hook);
+  for (const { hookName, ...hook } of edits.flatMap((edit) => edit.hooks ?? [])) {
+    hooks[hookName] ??= [];
+    hooks[hookName].push(hook);
+  }
   // A folder that is mounted later would hide the mounts inside it.
   const outerFirst = mounts.toSorted((a, b) => depthOf(a) - depthOf(b));
   return { ...config, mounts: outerFirst, linux: { ...config.linux, devices }, hooks };
 }
 
-/** Those of a file apply once, before those of its devices. */
+/**
+ * Returns the edits in the order in which they apply. The common edits of a file apply once, before those of its
+ * devices.
+ */
 function editsOf(gpus: readonly GpuDevice[]): readonly Edits[] {
   return [...new Set(gpus.flatMap(({ common, own }) => [common, own]))];
 }
@@ -74,7 +83,11 @@ function mountOfDevice({ path, hostPath }: DeviceNode): MountConfig {
   return { type: 'bind', source: hostPath || path, destination: path, options: ['bind', 'nosuid', 'noexec'] };
 }
 
-/** An entry of `linux.devices`. @param user its owner, unless the node names one @throws a system error */
+/**
+ * Returns an entry of `linux.devices`.
+ * @param user the owner of the device, unless `node` names one
+ * @throws a system error
+ */
 export function deviceOf(node: DeviceNode, user: Pick<ContainerUser, 'uid' | 'gid'>): object {
   const { path, hostPath, type, major, minor, fileMode } = node;
   const isComplete = type === 'p' || Boolean(type && major);
@@ -89,9 +102,15 @@ export function deviceOf(node: DeviceNode, user: Pick<ContainerUser, 'uid' | 'gi
   };
 }
 
+function deviceTypeOf(stats: Stats): 'c' | 'b' | 'p' | null {
+  if (stats.isCharacterDevice()) return 'c';
+  if (stats.isBlockDevice()) return 'b';
+  return stats.isFIFO() ? 'p' : null;
+}
+
 function inspect(path: string): { type: string; major: number; minor: number; mode: number } {
   const stats = statSync(path);
-  const type = stats.isCharacterDevice() ? 'c' : stats.isBlockDevice() ? 'b' : stats.isFIFO() ? 'p' : null;
+  const type = deviceTypeOf(stats);
   if (type === null) throw Object.assign(new Error(`${path} is not a device`), { code: 'ENODEV' });
   const { rdev, mode } = stats;
   return { type, major: (rdev >>> 8) & 0xfff, minor: (rdev & 0xff) | ((rdev >>> 12) & 0xfff00), mode };

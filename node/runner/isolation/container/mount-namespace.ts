@@ -9,15 +9,15 @@ const MS_NODEV = 4;
 const MS_BIND = 0x1000;
 const MS_REC = 0x4000;
 const MS_SLAVE = 0x80000;
-/** The same number on all processors. */
+/** The number of mount_setattr, which is the same on all processors. */
 const SYS_MOUNT_SETATTR = 442n;
 const MOUNT_ATTR_RDONLY = 1n;
 const MOUNT_ATTRIBUTES_BYTES = 32;
 const AT_FDCWD = -100;
 const AT_RECURSIVE = 0x8000;
-/** Enough for the bundles of all containers of a job. */
+/** The mount options of `MEMORY`. The size is enough for the bundles of all containers of a job. */
 export const MEMORY_OPTIONS = 'mode=700,size=64m';
-/** Unlike `/proc/self`, it is right in every thread. */
+/** The mount namespace of the calling thread. Unlike `/proc/self`, this path is right in every thread. */
 const OWN_NAMESPACE = '/proc/thread-self/ns/mnt';
 
 export interface Overlay {
@@ -25,7 +25,7 @@ export interface Overlay {
   readonly layers: readonly string[];
   /** An empty folder for what is written and for the mount itself. */
   readonly folder: string;
-  /** Shown in the list of mounts. */
+  /** The name that the list of mounts shows. */
   readonly name: string;
 }
 
@@ -35,7 +35,7 @@ export interface Overlay {
  */
 export const MEMORY = '/dev/shm';
 
-/** Where an overlay is mounted. */
+/** Returns the path at which an overlay is mounted. */
 export function mountPoint(folder: string): string {
   return `${folder}/rootfs`;
 }
@@ -49,17 +49,19 @@ export interface BoundFile {
 export interface PrivateMounts {
   readonly bound: readonly BoundFile[];
   readonly overlays: readonly Overlay[];
-  /** What nothing inside may change, with everything below it. */
+  /** A folder that nothing in the namespace may change, with everything below it. */
   readonly readOnly: string;
   /** Folders that are empty inside. */
   readonly hidden: readonly string[];
 }
 
-/** Mounts that only the processes see that were started inside. They disappear with the last of these processes. */
+/**
+ * Mounts that are visible only to processes that were started inside. They disappear with the last of these processes.
+ */
 export interface MountNamespace {
   /** Runs `action`, which must be synchronous, where the mounts are visible, also for processes that it starts. */
   inside<Result>(action: () => Result): Result;
-  /** Processes inside keep the mounts. May be called again. */
+  /** Releases the namespace. Processes inside keep the mounts. It may be called repeatedly. */
   close(): void;
 }
 
@@ -67,9 +69,9 @@ export interface MountNamespace {
 export type MountPrivately = (mounts: PrivateMounts) => MountNamespace;
 
 /**
- * Mounts in a new namespace, so nothing has to be unmounted, whatever ends first. This thread itself enters the
- * namespace for a few calls, which costs less than starting a process for it.
- * @returns a string if this process may not do that
+ * Creates the function that mounts in a new namespace, so that nothing has to be unmounted, whatever ends first. This
+ * thread itself enters the namespace for a few calls, which costs less than starting a process for it.
+ * @returns a string with the reason if this process may not do that
  * @throws Error where these calls are not available
  */
 export async function createMountPrivately(): Promise<MountPrivately | string> {
@@ -103,7 +105,7 @@ export async function createMountPrivately(): Promise<MountPrivately | string> {
       for (const at of hidden) {
         calls.expect('mount', calls.mount({ source: 'none', at, type: 'tmpfs', flags: 0, data: '' }));
       }
-      // Kernels before 5.12 cannot do it.
+      // The result is ignored, because kernels before 5.12 lack this call.
       calls.makeReadOnly(readOnly);
       for (const overlay of overlays) mountOverlay(calls, overlay);
       namespace = openSync(OWN_NAMESPACE, 'r');
@@ -129,23 +131,27 @@ export async function createMountPrivately(): Promise<MountPrivately | string> {
   };
 }
 
-/** The options of a mount must fit into 4 KiB, so the layers get short names, relative to the folder `layers`. */
+/**
+ * Creates the folders of an overlay. The options of a mount must fit into 4 KiB, so the layers get short names,
+ * relative to the folder `layers`.
+ */
 export function makeOverlayFolders({ layers, folder }: Pick<Overlay, 'layers' | 'folder'>): void {
   for (const part of ['upper', 'work', 'rootfs', 'layers']) mkdirSync(`${folder}/${part}`, { mode: 0o755 });
-  // This hides a link of that name in the image, which crun and runc would follow on the machine (CVE-2026-47766).
+  // This folder hides a link of that name in the image, which crun and runc would follow on the machine
+  // (CVE-2026-47766).
   mkdirSync(`${folder}/upper/dev`, { mode: 0o755 });
   // Scripts recognise a container by this file of Docker, and some skip their work without it.
   writeFileSync(`${folder}/upper/.dockerenv`, '', { mode: 0o755 });
   layers.forEach((layer, index) => symlinkSync(layer, `${folder}/layers/${index}`));
 }
 
-/** Device files of an image would give access to the disks of the machine. */
+/** Mounts an image with `nodev`, because its device files would give access to the disks of the machine. */
 function mountOverlay(calls: Calls, { layers, folder, name }: Overlay): void {
   makeOverlayFolders({ layers, folder });
   calls.expect('chdir', calls.changeFolder(`${folder}/layers`));
   const data = `lowerdir=${layers.map((_, index) => index).join(':')},upperdir=../upper,workdir=../work`;
   const mount = { source: name, at: mountPoint(folder), type: 'overlay', flags: MS_NODEV };
-  // Nothing of the job must survive a crash of the machine. Linux before 5.10 does not know the option.
+  // Nothing of the job needs to survive a crash of the machine. Linux before 5.10 does not know `volatile`.
   if (calls.mount({ ...mount, data: `volatile,${data}` }) === 0) return;
   calls.expect('mount', calls.mount({ ...mount, data }));
 }
@@ -178,7 +184,7 @@ async function loadCalls(): Promise<Calls> {
   const arena = createArena(allocate);
   const attributes = allocate(MOUNT_ATTRIBUTES_BYTES);
   attributes.bytes.writeBigUInt64LE(MOUNT_ATTR_RDONLY);
-  // The C library has no function for it before glibc 2.36.
+  // The C library has no function for mount_setattr before glibc 2.36.
   const systemCall = library.getFunction('syscall', {
     return: 'i64',
     arguments: ['i64', int, text, 'u32', text, 'u64'],

@@ -7,22 +7,22 @@ import { NESTED_API_PORT, targetOf } from '../network/job-networks.ts';
 import type { WantedContainer } from './container-bundle.ts';
 import { variablesOf } from './container-config.ts';
 
-/** Comes first in the daemon's `PATH`. */
+/** The folder of the runc wrapper, which comes first in the daemon's `PATH`. */
 const PROGRAMS = '/quorate/daemon';
-/** Whatever the umask of the node: a daemon may have any user. */
+/** The mode of the wrapper. It must not depend on the umask of the node, because a daemon may have any user. */
 const PROGRAM_MODE = 0o755;
 
 /** What the loopback interface of a job leads to. */
 export interface Loopback {
-  /** As in `JobNetwork`. */
+  /** The address of the job API. See `JobNetwork`. */
   readonly api: string | null;
-  /** Of the services. */
+  /** The host names of the services. */
   readonly hostNames: readonly string[];
 }
 
 /**
  * Lets the containers of this Docker daemon reach the job API and the services at the addresses that the job knows.
- * @param folder that of the daemon's container
+ * @param folder the folder of the daemon's container
  * @throws a system error
  */
 export function withNestedContainers(daemon: WantedContainer, folder: string, loopback: Loopback): WantedContainer {
@@ -39,8 +39,9 @@ export function withNestedContainers(daemon: WantedContainer, folder: string, lo
 }
 
 /**
- * Docker has no hooks, but at `runc start` a container has its network and has not run yet. Its gateway is an address
- * of the job's network. A container starts even if it cannot be connected, since most never use these addresses.
+ * Returns a script that stands in for runc, and connects each container at `runc start`. Docker has no hooks, but at
+ * that moment a container has its network and has not run yet. Its gateway is an address of the job's network. A
+ * container starts even if it cannot be connected, since most never use these addresses.
  */
 function runcWrapper({ api, hostNames }: Loopback): string {
   const names = hostNames.filter((name) => name !== 'localhost').map((name) => name.replaceAll('.', '\\.'));

@@ -5,23 +5,24 @@ import { capabilitySets, type ContainerConfig, type MountConfig, NAMESPACES } fr
 import { deviceOf } from './gpu-edits.ts';
 import { type BoundFile, MEMORY } from './mount-namespace.ts';
 
-/** In the order of their numbers in linux/capability.h. */
+/** All capabilities, in the order of their numbers in linux/capability.h. */
 const ALL_CAPABILITIES = `CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP LINUX_IMMUTABLE
   NET_BIND_SERVICE NET_BROADCAST NET_ADMIN NET_RAW IPC_LOCK IPC_OWNER SYS_MODULE SYS_RAWIO SYS_CHROOT SYS_PTRACE
   SYS_PACCT SYS_ADMIN SYS_BOOT SYS_NICE SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG MKNOD LEASE AUDIT_WRITE AUDIT_CONTROL
   SETFCAP MAC_OVERRIDE MAC_ADMIN SYSLOG WAKE_ALARM BLOCK_SUSPEND AUDIT_READ PERFMON BPF CHECKPOINT_RESTORE`;
 
-/** Each container has its own. */
+/** Matches the devices that each container has for itself, and does not get from the machine. */
 const OWN_DEVICES = /^\/dev\/(console|mqueue|ptmx|pts|shm)$/;
 
-/** The capabilities that this process has, and so can pass on. */
+/** Returns the capabilities that this process has, and so can pass on. */
 export function ownCapabilities(): readonly string[] {
   const bits = BigInt(`0x${/^CapEff:\s*(\w+)$/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1] ?? 0}`);
   return ALL_CAPABILITIES.split(/\s+/).flatMap((name, number) => ((bits >> BigInt(number)) & 1n ? `CAP_${name}` : []));
 }
 
 /**
- * As `docker run --privileged`: all capabilities and devices, no seccomp filter, and nothing masked or read-only.
+ * Returns the configuration of `docker run --privileged`: all capabilities and devices, no seccomp filter, and nothing
+ * masked or read-only.
  *
  * The container sees the control group in which its runtime starts as the root. The hook moves the runtime out again:
  * dockerd can pass on controllers only from an empty group, and it cannot see the runtime to move it.
@@ -38,7 +39,10 @@ export function withPrivileges(config: ContainerConfig, name: string, user: Cont
   };
 }
 
-/** Where containers start, control groups are read-only. These files stay writable under other paths. */
+/**
+ * Returns the files for entering and leaving a delegated group. Control groups are read-only where containers start, so
+ * these files are bound to other paths, where they stay writable.
+ */
 export function groupFiles(name: string, { enter, leave }: DelegatedGroup): readonly BoundFile[] {
   return [
     ...enter.map((source, index) => ({ source, at: `${MEMORY}/${name}.enter.${index}` })),

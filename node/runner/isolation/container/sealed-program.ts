@@ -3,18 +3,19 @@ import { createAllocator, createArena, loadLibrary } from '../../system/libc.ts'
 
 const MFD_CLOEXEC = 1;
 const MFD_ALLOW_SEALING = 2;
-/** Unknown before Linux 6.3. */
+/** A flag that Linux does not know before 6.3. */
 const MFD_EXEC = 0x10;
 const F_ADD_SEALS = 1033;
-/** Nothing can be written, added or cut off, and no seal can be removed. */
+/** The seals with which nothing can be written, added or cut off, and no seal can be changed. */
 const ALL_SEALS = 0xf;
 
 /** Returns the path at which a started process opens the program, until the next call. */
 export type SealedProgram = () => string;
 
 /**
- * Copies a program to memory where nobody can change it. Otherwise crun and runc copy themselves at each start, so that no
- * container can change them through /proc, and start once more from the copy. After an upgrade, the new one is copied.
+ * Copies a program into memory where nobody can change it. Otherwise crun and runc copy themselves at each start, so
+ * that no container can change them through /proc, and start once more from the copy. After an upgrade, the new program
+ * is copied.
  * @throws Error where these calls are not available
  */
 export async function sealProgram(path: string): Promise<SealedProgram> {
@@ -32,7 +33,7 @@ export async function sealProgram(path: string): Promise<SealedProgram> {
     return fd < 0 ? create(name, flags) : fd;
   }
 
-  /** Null where the system does not allow programs in memory. */
+  /** Returns the descriptor of a sealed copy, or null where the system does not allow programs in memory. */
   function copy(): number | null {
     const file = makeFile();
     if (file < 0) return null;
@@ -52,7 +53,7 @@ export async function sealProgram(path: string): Promise<SealedProgram> {
   let current = copy();
   return () => {
     const found = versionOf(path);
-    // While it is replaced, there may be none.
+    // The file may be missing for a moment while it is replaced.
     if (found !== null && found !== version) {
       const next = copy();
       if (current !== null) closeSync(current);

@@ -18,12 +18,13 @@ export const RENAMES_SOCKET = `${MEMORY}/renames.sock`;
 const UNIFIED_GROUPS = '/sys/fs/cgroup/cgroup.controllers';
 
 /**
- * Mounts the images and writes the bundles, then runs the rest of the arguments. With the option in `mount` that older
- * versions ignore, the layers may have more than 256 characters. Runtimes must not move the job to another control group.
+ * The script that mounts the images and writes the bundles, and then runs the rest of its arguments. With
+ * LIBMOUNT_FORCE_MOUNT2, which older versions of `mount` ignore, the list of layers may have more than 256 characters.
+ * The control groups become read-only, because runtimes must not move the job to another one.
  *
- * Arguments: the folder of the containers, the name of the mounts, `NAME=USER=LAYERS` for each container, the descriptor
- * with a line for the bundle of each, the user of the job or nothing, its folders, folders that must be hidden, and the
- * socket of the trap for renames or nothing.
+ * Arguments: the folder of the containers, the name of the mounts, `NAME=USER=LAYERS` for each container, the
+ * descriptor with a line for the bundle of each, the user of the job or nothing, its folders, folders that must be
+ * hidden, and the socket of the trap for renames or nothing.
  */
 const SCRIPT = `PATH=${DEFAULT_PATH}
 folder=$1 source=$2 containers=$3 bundles=$4 owner=$5 work=$6 outputs=$7 cwd=$8 hidden=$9 renames=\${10}
@@ -54,7 +55,7 @@ prepare 2>"$folder/problem" || { mv "$folder/problem" "$folder/unprepared"; exit
 [ -z "$owner" ] || chown "$owner" /proc/self/fd/1 /proc/self/fd/2
 eval 'exec "$@" '"$bundles<&-"`;
 
-/** For a process that a client starts in the container. Its three streams are pipes. */
+/** The script that gives the three pipes of a client's process to the job's user, and then runs that process. */
 const GIVE_STREAMS = 'chown "$0" /proc/self/fd/0 /proc/self/fd/1 /proc/self/fd/2; exec "$@"';
 
 const NOT_OWNED_BY_ROOT = ['(', '!', '-uid', '0', '-o', '!', '-gid', '0', ')'];
@@ -65,12 +66,15 @@ export interface UserNamespaceStageDependencies {
   readonly isOpaque: (folder: string) => boolean;
   readonly runHelper: RunHelper;
   readonly seccomp: ContainerSeccomp;
-  /** For a job with an overlay: the profile that passes its renames to `RENAMES_SOCKET`, and where that leads. */
+  /**
+   * The profile that passes the renames of a job with an overlay to `RENAMES_SOCKET`, and the socket that this link
+   * leads to.
+   */
   readonly trap: { readonly seccomp: ContainerSeccomp; readonly socket: string } | null;
 }
 
 export interface UserNamespaceStageOptions {
-  /** As `openUserNamespace` returns it. */
+  /** The beginning of a command that runs the rest in the user namespace. See `openUserNamespace`. */
   readonly within: readonly string[];
   /** How many users and groups there are inside. */
   readonly ids: number;
@@ -78,7 +82,10 @@ export interface UserNamespaceStageOptions {
   readonly hidden: readonly string[];
 }
 
-/** For a runner process without root. The first process of the attempt mounts the images in the user namespace. */
+/**
+ * Creates the stages for a runner process without root. The first process of the attempt mounts the images in the user
+ * namespace.
+ */
 export function createUserNamespaceStages(
   dependencies: UserNamespaceStageDependencies,
   { within, ids, hidden }: UserNamespaceStageOptions,

@@ -41,7 +41,7 @@ export function wantedJob(all: JobInImage): WantedContainer {
 }
 
 /**
- * Empty if the machine has no image for helpers.
+ * Returns the containers of the job's helper, or none if the machine has no image for helpers.
  * @param receivers the containers to which `helper.before` may give variables
  */
 export function wantedHelpers(all: JobInImage, receivers: readonly string[]): readonly WantedContainer[] {
@@ -59,7 +59,7 @@ export function wantedHelpers(all: JobInImage, receivers: readonly string[]): re
   return helpers;
 }
 
-/** All containers of a job see its builds folder, if it has one. */
+/** Returns the mount of the builds folder, if the job has one. All its containers see that folder. */
 export function sharedBuildsFolder({ assignment, layout }: JobInImage): readonly SharedPath[] {
   if (assignment.spec.buildsFolder !== true) return [];
   return [{ source: buildsMountPoint(layout), destination: `/${BUILDS_FOLDER}` }];

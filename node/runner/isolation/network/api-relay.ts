@@ -2,10 +2,13 @@ import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server } from 'node:net';
 import type { Logger } from 'pino';
 
-/** Further ones are closed at once, since each needs two descriptors of the runner process. */
+/**
+ * The maximum number of connections. Further ones are closed at once, since each needs two descriptors of the runner
+ * process.
+ */
 const CONNECTIONS_MAX = 1_000;
 
-/** A port of the loopback interface that leads to the job API. */
+/** Returns a port of the loopback interface that leads to this address of the job API. */
 export type OpenApiPort = (host: string, port: number) => Promise<number>;
 
 /**
@@ -20,7 +23,7 @@ export function createApiRelays({ logger }: { readonly logger: Logger }): OpenAp
     if (known !== undefined) return known;
     const open = listen({ logger }, host, port);
     ports.set(name, open);
-    // The next job tries it again.
+    // The caller receives the error, and the next job tries to open the port again.
     open.catch(() => ports.delete(name));
     return open;
   };
@@ -34,7 +37,7 @@ function listen({ logger }: { readonly logger: Logger }, host: string, port: num
   });
 }
 
-/** A server that does not listen yet, and passes each of its connections on to this address of the job API. */
+/** Creates a server that passes each of its connections on to this address of the job API. It does not listen yet. */
 export function createApiRelay({ logger }: { readonly logger: Logger }, host: string, port: number): Server {
   const server = createServer({ allowHalfOpen: true }, (client) => {
     const api = connect({ host, port, allowHalfOpen: true });
@@ -50,7 +53,7 @@ export function createApiRelay({ logger }: { readonly logger: Logger }, host: st
     }
   });
   server.maxConnections = CONNECTIONS_MAX;
-  // Also called when a connection cannot be accepted, for example because too many files are open.
+  // The event also occurs when a connection cannot be accepted, for example because too many files are open.
   server.on('error', (err) => logger.warn({ err }, 'jobs cannot reach the API'));
   return server.unref();
 }

@@ -7,10 +7,16 @@ import { loadLibc } from '../../system/libc.ts';
 
 const CLONE_NEWNET = 0x40000000;
 
-/** Debian's pasta does not know its version. This option was added a few months after the filter. */
+/**
+ * An option that shows that pasta filters packets for loopback addresses, because it was added a few months after the
+ * filter. Debian's pasta does not know its version.
+ */
 const LATER_OPTION = '--map-host-loopback';
 
-/** pasta's interface is the one with the type `tun`. It has no address of version 6 where that is disabled. */
+/**
+ * The script that routes loopback addresses locally on pasta's interface, which is the one with the type `tun`. That
+ * interface has no IPv6 address where IPv6 is disabled.
+ */
 const ADD_ROUTES = `set -e
 PATH=${DEFAULT_PATH}
 link=$(ip -brief link show type tun)
@@ -19,15 +25,15 @@ ip route add local 127.0.0.0/8 dev "$name" metric 1
 ip route add local ::1 dev "$name" metric 1 || ! grep -qsw -- "$name" /proc/net/if_inet6`;
 
 /**
- * The same versions lose packets of fast uploads. BBR, which a network inherits from its machine, then stalls until the
- * connection is reset. Every kernel allows Reno, and pasta's own sockets keep the algorithm of the machine. The setting
- * may be read-only in a container.
+ * The command that selects Reno for congestion control. The versions of pasta that lack the filter also lose packets of
+ * fast uploads. BBR, which a network inherits from its machine, then stalls until the connection is reset. Every kernel
+ * allows Reno, and pasta's own sockets keep the algorithm of the machine. The setting may be read-only in a container.
  */
 const USE_RENO = 'echo reno 2>/dev/null >/proc/sys/net/ipv4/tcp_congestion_control || :';
 
 /**
- * Calls `launch`, which must be synchronous, and the process that it starts is in the network of another process.
- * @throws Fault or a system error if that one has ended, or is in the network of this process
+ * Calls `launch`, which must be synchronous, so that the process that it starts is in the network of the process `pid`.
+ * @throws Fault or a system error if `pid` has ended, or is in the network of this process
  */
 export type InNetworkOf = <Result>(pid: number, launch: () => Result) => Result;
 
@@ -39,7 +45,8 @@ export type InNetworkOf = <Result>(pid: number, launch: () => Result) => Result;
 export type LoopbackGuard = (enter: readonly string[]) => Promise<string | null>;
 
 /**
- * For a process of root. This thread itself enters the network for a moment, which saves a program in front of each job.
+ * Creates the function that enters networks, which needs root. This thread itself enters the network for a moment,
+ * which saves a program in front of each job.
  * @throws Error where the call is not available
  */
 export async function createInNetworkOf(): Promise<InNetworkOf> {
@@ -66,9 +73,9 @@ export async function createInNetworkOf(): Promise<InNetworkOf> {
 }
 
 /**
- * Before March 2024, pasta delivers such packets to the machine if a job sends them through pasta's interface, which
- * needs no privilege (`SO_BINDTODEVICE`).
- * @returns null if this pasta filters them itself; a string describes what is missing
+ * Returns the guard that an old pasta needs. Before March 2024, pasta delivers packets for loopback addresses to the
+ * machine if a job sends them through pasta's interface, which needs no privilege (`SO_BINDTODEVICE`).
+ * @returns null if this pasta filters them itself, or a string that describes what is missing
  */
 export async function findLoopbackGuard(runHelper: RunHelper, pasta: string): Promise<LoopbackGuard | string | null> {
   const { problem } = await runHelper(['/bin/sh', '-c', `"$0" --help 2>&1 | grep -q -e ${LATER_OPTION}`, pasta]);

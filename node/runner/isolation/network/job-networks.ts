@@ -16,14 +16,20 @@ import { forwardingOptions, readResolver } from './resolver.ts';
 const SHELL = '/bin/sh';
 /** What the command of `JobNetwork.enter` prints if it cannot start the other one. */
 export const NO_NETWORK = 'its network could not be made';
-/** Unused networks are kept for the next jobs, since making one takes longer than starting a job. */
+/**
+ * The maximum number of unused networks. They are kept for the next jobs, since making one takes longer than starting a
+ * job.
+ */
 const UNUSED_MAX = 8;
 const UNUSED_MS = 60_000;
-/** The processes of a job that has ended may have its ports open for a moment longer. */
+/**
+ * The delay before a network is reused. The processes of a job that has ended may have its ports open for a moment
+ * longer.
+ */
 const REUSE_AFTER_MS = 100;
 /**
- * Where networks that are nested in that of a job find the job API, at any IPv4 address of the job's network. Linux
- * gives only lower ports to clients.
+ * The port at which networks that are nested in a job's network find the job API, on any IPv4 address of the job's
+ * network. Linux gives only lower ports to clients, so this one is free.
  */
 export const NESTED_API_PORT = 61_750;
 
@@ -32,11 +38,16 @@ export type Reach = 'outgoing' | 'none';
 
 export interface WantedNetwork {
   readonly reach: Reach;
-  /** The address of the job API as the job gets it; null for a job that gets none. */
+  /** The address of the job API as the job gets it, or null for a job that gets none. */
   readonly api: string | null;
-  /** As in `Assignment`. The default port of adb leads there, so no other attempt gets this network. */
+  /**
+   * The port of the attempt's adb relay. The default port of adb leads there, so no other attempt gets this network.
+   */
   readonly adbPort?: number | undefined;
-  /** Whether a privileged service can nest networks in it. Its interfaces, routes and packet filters stay behind. */
+  /**
+   * Whether a privileged service can nest networks in this one. Such a network is not reused, because the service's
+   * interfaces, routes and packet filters stay behind.
+   */
   readonly isPrivileged?: boolean;
 }
 
@@ -47,37 +58,37 @@ export function wantedNetwork({ spec, env, adbPort }: Pick<Assignment, 'spec' | 
   return { reach: spec.network ?? 'outgoing', api: env[API] ?? null, adbPort, isPrivileged: isPrivileged(spec) };
 }
 
-/** The assignment with the address at which its job reaches the job API. */
+/** Returns the assignment with the address at which its job reaches the job API. */
 export function withApi(assignment: Assignment, { api }: Pick<JobNetwork, 'api'>): Assignment {
   return api === null ? assignment : { ...assignment, env: { ...assignment.env, [API]: api } };
 }
 
 /** A network namespace for one attempt. */
 export interface JobNetwork extends OwnNetwork {
-  /** The address of the job API inside. */
+  /** The address of the job API inside the namespace, or null if the job gets none. */
   readonly api: string | null;
-  /** For `LaunchRequest.files`. */
+  /** The files that must be passed in `LaunchRequest.files`. */
   readonly files: readonly string[];
   /**
-   * The command that runs another in the namespace, once that is ready. To be started by `start`.
-   * @param fd the descriptor of the first file
+   * Returns a command that runs another one in the namespace, once that is ready. It must be started through `start`.
+   * @param fd the descriptor that the first of `files` will have
    */
   enter(command: readonly string[], fd: number): readonly string[];
   start<Result>(launch: () => Result): Result;
-  /** Why the namespace could not be made or has ended; null if neither is known. */
+  /** Returns why the namespace could not be made or has ended, or null if neither is known. */
   problem(): string | null;
-  /** Called once the process has started or failed to start. */
+  /** Must be called once the process has started or failed to start. */
   opened(): void;
-  /** Called once the processes inside have ended or were killed. */
+  /** Frees the network for other jobs. It must be called once the processes inside have ended or were killed. */
   release(): void;
-  /** As `release`, for a network that no other job will need. */
+  /** Ends the network instead of releasing it, if no other job will need it. */
   end(): void;
 }
 
 export interface JobNetworksDependencies extends HolderDependencies {
   readonly logger: Logger;
   readonly openApiPort: OpenApiPort;
-  /** Null for a process without root. */
+  /** The function that enters a network directly, or null for a process without root. */
   readonly inNetworkOf: InNetworkOf | null;
   readonly guardLoopback: LoopbackGuard | null;
 }
@@ -86,11 +97,14 @@ export interface JobNetworksOptions {
   /** The path of pasta, which connects a namespace without any privilege. */
   readonly pasta: string;
   readonly isRoot: boolean;
-  /** The beginning of a command that runs the rest in another user namespace, whose root `isRoot` means. Empty: in this one. */
+  /**
+   * The beginning of a command that runs the rest in another user namespace, to which `isRoot` then refers. It is empty
+   * for the namespace of this process.
+   */
   readonly within: readonly string[];
 }
 
-/** For a job after which no other is expected: its network is not kept. */
+/** Returns networks that end when they are released, for a job after which no other is expected. */
 export function usedOnce(networks: Pick<JobNetworks, 'take'>): Pick<JobNetworks, 'take'> {
   return {
     take(wanted) {
@@ -103,11 +117,11 @@ export function usedOnce(networks: Pick<JobNetworks, 'take'>): Pick<JobNetworks,
 /** A running pasta with its namespace. */
 interface Namespace {
   readonly kind: string;
-  /** Of the process that keeps the namespace open; null until it is ready. */
+  /** The pid of the process that keeps the namespace open, or null until it is ready. */
   pid: number | null;
   problem: string | null;
   isOver: boolean;
-  /** Called with the pid, or with null if the namespace could not be made. */
+  /** The callbacks that get the pid once the namespace is ready, or null if it could not be made. */
   readonly waiting: Set<(pid: number | null) => void>;
   end(): void;
 }
@@ -118,8 +132,8 @@ interface Unused {
 }
 
 /**
- * Makes the networks of jobs: the loopback interface with the port of the job API, and the way out unless they must not
- * have it. pasta translates between the sockets of the machine and those inside.
+ * Makes the networks of jobs. Each has a loopback interface with the port of the job API, and a way out unless the job
+ * must not have one. pasta translates between the sockets of the machine and those inside.
  */
 export class JobNetworks {
   readonly #dependencies: JobNetworksDependencies;
@@ -131,12 +145,18 @@ export class JobNetworks {
     this.#options = options;
   }
 
-  /** The same for processes that are root in a user namespace. @param within as in the options */
+  /**
+   * Returns networks for processes that are root in a user namespace.
+   * @param within see `JobNetworksOptions`
+   */
   inside(within: readonly string[]): JobNetworks {
     return new JobNetworks(this.#dependencies, { ...this.#options, isRoot: true, within });
   }
 
-  /** @throws Fault or a system error */
+  /**
+   * Returns a network for one attempt, which is an unused one if possible.
+   * @throws Fault or a system error
+   */
   take(wanted: WantedNetwork): JobNetwork {
     const { reach, api, adbPort, isPrivileged } = wanted;
     let isReusable = adbPort === undefined && !isPrivileged;
@@ -200,7 +220,10 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
     return startHolder(this.#dependencies, async () => [...this.#enterCommand(pid), ...command], listener);
   }
 
-  /** @throws Fault or a system error. The namespace is ended then, since no job will release it. */
+  /**
+   * Creates the pipe on which a job waits for its namespace.
+   * @throws Fault or a system error, after ending the namespace, since no job will release it
+   */
   #makePipeFor(namespace: Namespace): InputPipe {
     try {
       return this.#dependencies.makeInputPipe('');
@@ -288,9 +311,9 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
   }
 
   /**
-   * pasta serves the job API only to the loopback interface. This socket is in the job's network too, and pasta lets no
-   * connection into that.
-   * @returns null if that fails, which matters only to a job whose nested containers use the API
+   * Serves the job API to nested networks, which pasta does not: it serves the API only on the loopback interface. This
+   * socket is in the job's network too, and pasta lets no connection into that.
+   * @returns null on a failure, which matters only to a job whose nested containers use the API
    */
   #serveNested(pid: number, { host, port }: ApiTarget): Server | null {
     const { logger, inNetworkOf } = this.#dependencies;
@@ -304,7 +327,7 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
     }
   }
 
-  /** @returns why jobs must not join the network of this process, or null */
+  /** Checks and guards the network of the process `pid`. Returns why jobs must not join it, or null. */
   async #secure(pid: number, reach: Reach): Promise<string | null> {
     const { guardLoopback } = this.#dependencies;
     const problem = whyNotSeparate(pid);
@@ -312,7 +335,7 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
     return await guardLoopback(this.#enterCommand(pid));
   }
 
-  /** The beginning of a command that runs the rest in the network of this process. */
+  /** Returns the beginning of a command that runs the rest in the network of the process `pid`. */
   #enterCommand(pid: number): readonly string[] {
     return [...this.#options.within, NSENTER, '--target', String(pid), ...this.#enterOptions, '--'];
   }
@@ -321,7 +344,9 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
     return this.#options.isRoot ? ['--net'] : ['--user', '--net', '--preserve-credentials'];
   }
 
-  /** As pasta names it: the port inside, and that of the machine. */
+  /**
+   * Returns the forward of the API's port in pasta's notation: the port inside, and that of the machine if it differs.
+   */
   async #portOf({ host, port }: ApiTarget): Promise<string> {
     return DIRECT.has(host) ? String(port) : `${port}:${await this.#dependencies.openApiPort(host, port)}`;
   }
@@ -338,12 +363,16 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
 }
 
 /**
- * Writes the pid of this process as the runner sees it, and keeps the namespace until its input is closed. The path is
- * relative to the runner's /proc, because newer versions of pasta mount another one, in which this process is number 1.
+ * The script that prints its own pid as the runner sees it, and keeps the namespace open until its input is closed. The
+ * path is relative to the runner's /proc, because newer versions of pasta mount another one, in which the script has
+ * the pid 1.
  */
 const HOLD = 'read -r pid rest <self/stat && echo "$pid" && exec cat';
 
-/** Null if the process is in another network than this one. Only then may jobs join it. */
+/**
+ * Returns null if the process is in another network than this one, and otherwise the problem. Jobs may join only a
+ * separate network.
+ */
 function whyNotSeparate(pid: number): string | null {
   try {
     if (readlinkSync(`/proc/${pid}/ns/net`) !== readlinkSync('/proc/thread-self/ns/net')) return null;
@@ -361,7 +390,10 @@ interface ApiTarget {
   readonly port: number;
 }
 
-/** Hosts that the port of the same number leads to. The others mean all interfaces, also the loopback interface. */
+/**
+ * The hosts that a job reaches through the port of the same number. The wildcard addresses include the loopback
+ * interface.
+ */
 const DIRECT = new Set(['127.0.0.1', '::1', 'localhost', '0.0.0.0', '::']);
 
 export function targetOf(url: string): ApiTarget {
@@ -371,7 +403,7 @@ export function targetOf(url: string): ApiTarget {
   return { url, inside: DIRECT.has(host) ? url : `http://127.0.0.1:${number}`, host, port: number };
 }
 
-/** The process that waits for it may have ended. */
+/** Writes to a pipe, unless the process that waits for the text has ended. */
 function writeIfRead(fd: number, text: string): void {
   try {
     writeSync(fd, text);

@@ -14,18 +14,21 @@ export interface HolderDependencies {
 }
 
 export interface HolderListener {
-  /** @param pid that of a process in the namespace */
+  /** Called when the namespace is ready, with the pid of a process in it. */
   ready(pid: number): void;
-  /** Called once. @param problem what the command wrote to its standard error, or why it could not be started */
+  /**
+   * Called once, when the command has ended.
+   * @param problem what the command wrote to its standard error, or why it could not be started
+   */
   ended(problem: string): void;
 }
 
 /**
  * Starts a command that makes a namespace, writes the pid of a process in it, and keeps the namespace open until its
  * input is closed. Its working directory is the /proc of this process, which stays usable if it mounts another one.
- * @param command the first element is the path of the program
- * @returns closes the input. To be called once
- * @throws Fault or a system error. Nothing is left open then
+ * @param command returns the arguments, the first of which is the path of the program
+ * @returns a function that closes the input, which must be called only once
+ * @throws Fault or a system error, in which case nothing is left open
  */
 export function startHolder(
   { launcher, ...make }: HolderDependencies,
@@ -67,7 +70,10 @@ export function startHolder(
   return () => closeSync(input.to);
 }
 
-/** @throws Fault or a system error. None is left open then. */
+/**
+ * Creates the three streams of a holder.
+ * @throws Fault or a system error, in which case none is left open
+ */
 function makeStreams({ makePipe, makeInputPipe, makeMemoryFile }: Omit<HolderDependencies, 'launcher'>): {
   readonly errors: MemoryFile;
   readonly input: InputPipe;

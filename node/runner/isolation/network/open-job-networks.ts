@@ -10,8 +10,9 @@ import { createInNetworkOf, findLoopbackGuard } from './enter-network.ts';
 import { JobNetworks } from './job-networks.ts';
 
 /**
- * The networks are shared by all ways to isolate jobs. @returns what is missing if there can be none here
- * @throws Error where Node.js lacks the calls for it
+ * Opens the networks that all isolations share.
+ * @returns a string that describes what is missing if there can be none here
+ * @throws Error where Node.js lacks the necessary calls
  */
 export async function openJobNetworks({
   logger,

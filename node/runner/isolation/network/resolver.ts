@@ -4,28 +4,29 @@ import { isLoopbackAddress } from '../../../platform/net/address.ts';
 /** Where jobs find a name server that listens on the loopback interface of their machine. */
 const RESOLVER_ADDRESS = '169.254.0.53';
 
-/** The machine's `/etc/resolv.conf`. As for the C library, one that cannot be read is empty. */
+/** Returns the text of the machine's `/etc/resolv.conf`. */
 export function readResolver(): string {
   try {
     return readFileSync('/etc/resolv.conf', 'utf8');
   } catch {
+    // The C library also treats a file that cannot be read as empty.
     return '';
   }
 }
 
 /**
- * The options with which pasta serves the address of `resolverInside`. They must be absent if jobs ask a name server
- * directly: the pasta of Debian 12 would still give its answers that address, and jobs would discard them.
+ * Returns the options with which pasta serves the address of `resolverInside`. They must be absent if jobs ask a name
+ * server directly: the pasta of Debian 12 would still give its answers that address, and jobs would discard them.
  */
 export function forwardingOptions(text: string): readonly string[] {
   return resolverInside(text) === null ? [] : ['--dns-forward', RESOLVER_ADDRESS];
 }
 
 /**
- * The file with the name servers as a job needs it in its own network: those on the loopback interface of the machine,
+ * Returns the resolver file that a job needs in its own network. Name servers on the loopback interface of the machine,
  * such as systemd-resolved, have another address there.
- * @param text of the machine's `/etc/resolv.conf`
- * @returns null if it can stay as it is
+ * @param text the machine's `/etc/resolv.conf`
+ * @returns null if the file can stay as it is
  */
 export function resolverInside(text: string): string | null {
   const lines = text.split('\n');

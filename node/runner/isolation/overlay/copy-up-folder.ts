@@ -10,9 +10,9 @@ const OWNER_MAY_ALL = 0o700;
  * Replaces a folder of an overlay by an equal one that is only in the upper layer. Linux copies each file there when it
  * is moved.
  *
- * The job is running and can replace any name by a symbolic link. So each call has one name in an open folder, and none
- * follows that name.
- * @throws a system error. The entries that were moved are put back then
+ * The job is running and can replace any name by a symbolic link. So each call uses a single name in an open folder,
+ * and none follows a link with that name.
+ * @throws a system error, after putting back the entries that were moved
  */
 export async function copyUpFolder(parentPath: string, name: string): Promise<void> {
   await using parent = await open(parentPath, OPEN_FOLDER);
@@ -34,7 +34,7 @@ async function moveByEntries(from: Buffer, to: Buffer): Promise<void> {
   } catch (error) {
     await moveEntries(target, source);
     await rmdir(to);
-    // This comes last, because it fails for a folder that the job has given to another user.
+    // The mode is restored last, because that fails for a folder that the job has given to another user.
     await source.chmod(mode);
     throw error;
   }
@@ -56,7 +56,10 @@ async function moveEntries(source: FileHandle, target: FileHandle): Promise<void
   }
 }
 
-/** A name that the job has made need not be UTF-8. */
+/**
+ * Returns the path of an entry in an open folder. It is a buffer, because a name that the job has made need not be
+ * UTF-8.
+ */
 function entryIn({ fd }: FileHandle, name: string | Buffer): Buffer {
   return Buffer.concat([Buffer.from(`/proc/self/fd/${fd}/`), Buffer.from(name)]);
 }

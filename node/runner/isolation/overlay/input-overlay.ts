@@ -10,19 +10,19 @@ import { openRenameTrap, type RenameTrap } from './rename-trap.ts';
 
 /** How the jobs of this machine can rename the folders of a lower layer. */
 export type FolderRenames =
-  /** Linux does it for a mount of root. */
+  /** Linux renames the folders itself, which it does in an overlay that root has mounted. */
   | { readonly kind: 'byKernel' }
   | { readonly kind: 'byTrap'; readonly trap: RenameTrap }
-  /** They cannot, so their inputs are not mounted. */
+  /** Jobs cannot rename such folders, so their inputs are not mounted. */
   | { readonly kind: 'impossible'; readonly reason: string };
 
 const SHELL = '/bin/sh';
-/** As `statfs` reports it. */
+/** The type of an overlay, as `statfs` reports it. */
 const OVERLAY_FILE_SYSTEM = 0x794c7630;
 
 /**
- * `volatile`: otherwise the end of each job would sync the whole file system. Without `metacopy`, every file in the upper
- * layer is complete.
+ * The mount options of the overlay. Without `volatile`, the end of each job would sync the whole file system. With
+ * `metacopy` off, every file in the upper layer is complete.
  */
 const OPTIONS = 'volatile,metacopy=off,index=off,lowerdir=inputs,upperdir=../work,workdir=work';
 
@@ -36,7 +36,10 @@ const SCRIPT = `PATH=${DEFAULT_PATH}
 shift 3
 exec "$@"`;
 
-/** @param folder that of the runner process */
+/**
+ * Finds out how jobs can rename the folders of a lower layer here.
+ * @param folder the folder of the runner process
+ */
 export async function chooseFolderRenames(folder: string): Promise<FolderRenames> {
   if (isOnOverlay(folder)) {
     return { kind: 'impossible', reason: 'the data folder is itself in the file system of a container' };
@@ -46,19 +49,22 @@ export async function chooseFolderRenames(folder: string): Promise<FolderRenames
   return typeof trap === 'string' ? { kind: 'impossible', reason: trap } : { kind: 'byTrap', trap };
 }
 
-/** Null if it may be possible, which a trial shows. */
+/** Returns what is known to prevent overlays, or null if only a trial can show whether they work. */
 export function whyNoOverlay(renames: FolderRenames): string | null {
   return renames.kind === 'impossible' ? renames.reason : null;
 }
 
-/** Such a file system cannot hold the upper layer of another overlay. @throws a system error */
+/**
+ * Returns whether a folder is on an overlay, which cannot hold the upper layer of another one.
+ * @throws a system error
+ */
 export function isOnOverlay(folder: string): boolean {
   return statfsSync(folder).type === OVERLAY_FILE_SYSTEM;
 }
 
 /**
- * The beginning of a command that mounts the kept inputs of an attempt below its work folder, and runs the rest. It
- * must start in a mount namespace of its own. Empty for an attempt without such inputs.
+ * Returns the beginning of a command that mounts the kept inputs of an attempt below its work folder, and runs the
+ * rest. The command must start in a mount namespace of its own. It is empty for an attempt without kept inputs.
  */
 export function mountInputs(assignment: Assignment, layout: AttemptLayout, renames: FolderRenames): readonly string[] {
   if (assignment.keptInputs === undefined) return [];
@@ -66,7 +72,7 @@ export function mountInputs(assignment: Assignment, layout: AttemptLayout, renam
   return [SHELL, '-c', SCRIPT, SHELL, layout.overlay, mountName(attemptName(assignment)), options];
 }
 
-/** Adds what the end of an attempt needs whose command has `mountInputs`. */
+/** Adds the handling of renames and of mount failures to a preparation whose command includes `mountInputs`. */
 export function withInputOverlay(
   ready: ReadyPreparation,
   assignment: Assignment,

@@ -25,7 +25,7 @@ export function findRenameCall(architecture: number, number: number): RenameCall
   return NUMBERS.get(architecture)?.get(number);
 }
 
-/** A filter that passes each rename to its listener, and allows everything else. */
+/** Returns a filter that passes each rename to its listener, and allows everything else. */
 export function renameFilter(): Uint8Array {
   const blocks = [...NUMBERS].flatMap(([audit, calls]) => {
     const rules = [...calls.keys()].flatMap((number) => [unless(IF_EQUAL, number), give(NOTIFY)]);

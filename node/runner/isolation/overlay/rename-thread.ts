@@ -10,12 +10,13 @@ import { loadTrapCalls, type Notification, type TrapCalls } from './trap-calls.t
 
 /**
  * The thread of `RenameTrap`. It lets the rename of a file continue at once, and passes that of a folder to the main
- * thread. It has the filter itself, so that the processes which it starts inherit it, and must therefore rename nothing.
+ * thread. It has the filter itself, so that the processes which it starts inherit it, and must therefore rename
+ * nothing.
  */
 
 export interface RenameThreadData {
   readonly slot: SharedArrayBuffer;
-  /** It becomes readable when the slot has changed. */
+  /** A descriptor that becomes readable when the slot has changed. */
   readonly wake: number;
   /** The socket to which container runtimes send listeners. */
   readonly server: number;
@@ -23,7 +24,7 @@ export interface RenameThreadData {
 
 export type FromRenameThread =
   | { readonly kind: 'ready' }
-  /** @param folders descriptors of what the call would move, which the receiver closes */
+  /** A call that waits, with descriptors of the folders that it would move. The receiver closes them. */
   | { readonly kind: 'folders'; readonly call: Notification; readonly folders: readonly number[] };
 
 const AT_FDCWD = -100n;
@@ -66,8 +67,8 @@ async function run(port: MessagePort, { slot: memory, wake, server }: RenameThre
 }
 
 /**
- * In version 1 of control groups, the main thread alone enters the group of a job for its start. A process of this thread
- * would then escape the limits of that job.
+ * Wraps `spawn` so that it fails unless this thread is in the control groups of the main thread. In version 1, the main
+ * thread alone enters the group of a job for its start. A process of this thread would then escape the job's limits.
  */
 function inSameGroups(spawn: Libc['spawn']): Libc['spawn'] {
   const groupsOf = (thread: string) => orNull(() => readFileSync(`/proc/${thread}/cgroup`, 'latin1'));
@@ -78,7 +79,7 @@ function inSameGroups(spawn: Libc['spawn']): Libc['spawn'] {
 interface PathArgument {
   /** The descriptor of the folder at which a relative path begins. */
   readonly base: bigint;
-  /** In the memory of the process. */
+  /** The address of the path in the memory of the process. */
   readonly address: bigint;
 }
 
@@ -92,7 +93,10 @@ function movedPaths({ architecture, number, args }: Notification): readonly Path
   return isExchange ? [source, { base: BigInt.asIntN(32, third), address: fourth }] : [source];
 }
 
-/** Null if the path leads to no folder. @throws a system error, for example if the process has ended */
+/**
+ * Opens the folder at a path of the calling process, or returns null if the path leads to no folder.
+ * @throws a system error, for example if the process has ended
+ */
 function openFolder(calls: TrapCalls, { pid }: Notification, { base, address }: PathArgument): number | null {
   const path = readText(pid, address);
   const root = `/proc/${pid}/root`;
@@ -112,11 +116,13 @@ function readText(pid: number, address: bigint): Buffer {
   }
 }
 
-/** A process can end, or pass nonsense, at any time. That concerns only its own call, which Linux then judges. */
+/** Returns the result of the action, or null if it throws. */
 function orNull<Result>(action: () => Result): Result | null {
   try {
     return retryOnEmfile(action);
   } catch {
+    // A process can end or pass invalid arguments at any time. That concerns only its own call, which Linux then
+    // judges.
     return null;
   }
 }

@@ -13,8 +13,9 @@ import { loadTrapCalls, type Notification } from './trap-calls.ts';
 
 /**
  * Lets jobs rename their input folders on an overlay that was mounted without root, for which Linux answers EXDEV. A
- * seccomp filter holds each rename of a job. If it concerns a folder of the lower layer, that folder is first rebuilt in
- * the upper one, where Linux can move it. The call itself always runs as the job made it, so the trap grants no access.
+ * seccomp filter holds each rename of a job. If it concerns a folder of the lower layer, that folder is first rebuilt
+ * in the upper one, where Linux can move it. The call itself always runs as the job made it, so the trap grants no
+ * access.
  */
 export interface RenameTrap {
   /** Starts a process that has the filter, and can therefore gain no privileges. */
@@ -37,7 +38,12 @@ const BUILDS = `/${BUILDS_FOLDER}`;
 const WORK_MOUNTS = `(?:/ ${ISOLATED_PATHS.work}|${BUILDS} ${BUILDS})`;
 const WAKE = new BigUint64Array([1n]);
 
-/** @param folder for the socket @returns a string if Linux does not allow it @throws Error without the system calls */
+/**
+ * Starts the thread of the trap.
+ * @param folder the folder for the socket
+ * @returns a string with the reason if Linux does not allow the trap
+ * @throws Error where the system calls are not available
+ */
 export async function openRenameTrap(folder: string): Promise<RenameTrap | string> {
   const calls = await loadTrapCalls();
   const socket = `${folder}/${SOCKET_NAME}`;
@@ -96,7 +102,9 @@ export async function openRenameTrap(folder: string): Promise<RenameTrap | strin
   };
 }
 
-/** The name of the mount that has an open folder, if that is the work folder of the process. */
+/**
+ * Returns the name of the mount that contains an open folder, or null unless that mount is the process's work folder.
+ */
 function mountOf(pid: number, fd: number): string | null {
   try {
     const id = /^mnt_id:\s*(\d+)$/m.exec(readFileSync(`/proc/self/fdinfo/${fd}`, 'latin1'))?.[1];
@@ -108,7 +116,10 @@ function mountOf(pid: number, fd: number): string | null {
   }
 }
 
-/** Never rejects. A folder of the lower layer is still at its first path, since nothing else lets the job move it. */
+/**
+ * Rebuilds a folder in the upper layer if it belongs to the lower one, and never rejects. A folder of the lower layer
+ * is still at its original path, since the job can move it in no other way.
+ */
 async function copyUpIfInput(fd: number, lowerLayer: string): Promise<void> {
   try {
     const opened = `/proc/self/fd/${fd}`;
@@ -122,7 +133,10 @@ async function copyUpIfInput(fd: number, lowerLayer: string): Promise<void> {
   }
 }
 
-/** The symbolic links among the inputs are not followed, since they can lead anywhere on this machine. */
+/**
+ * Returns whether the layer has a folder at this path. Symbolic links among the inputs are not followed, since they can
+ * lead anywhere on this machine.
+ */
 function hasFolder(layer: string, path: string): boolean {
   let reached = layer;
   for (const name of path.split('/')) {

@@ -13,8 +13,8 @@ const ARGUMENTS = 6;
 const ANSWER_MS = 120_000;
 
 /**
- * Shared memory through which one thread has another call `posix_spawn`, and waits for the result. The arguments are
- * addresses, which are valid in both.
+ * Shared memory through which one thread asks another to call `posix_spawn`, and waits for the result. The arguments
+ * are addresses, which are valid in both threads.
  */
 export class SpawnSlot {
   readonly memory: SharedArrayBuffer;
@@ -31,7 +31,10 @@ export class SpawnSlot {
     return Atomics.load(this.#header, STATE) === STATES.closed;
   }
 
-  /** @param wake makes the other thread call `answer` */
+  /**
+   * Blocks until the other thread has made the call, and returns its result.
+   * @param wake makes the other thread call `answer`
+   */
   request(args: SpawnArguments, wake: () => void): number {
     this.#arguments.set(args);
     Atomics.store(this.#header, STATE, STATES.requested);
@@ -43,7 +46,7 @@ export class SpawnSlot {
     return Atomics.load(this.#header, RESULT);
   }
 
-  /** Does nothing if there is no request. */
+  /** Makes the requested call, if there is one. */
   answer(spawn: Libc['spawn']): void {
     if (Atomics.load(this.#header, STATE) !== STATES.requested) return;
     const [path = 0n, actions = 0n, attributes = 0n, argv = 0n, env = 0n, pid = 0n] = this.#arguments;

@@ -7,9 +7,9 @@ import { INSTRUCTION_BYTES } from '../../system/seccomp-filter.ts';
 export interface Notification {
   readonly listener: number;
   readonly id: bigint;
-  /** Of the thread that has made the call. */
+  /** The id of the thread that has made the call. */
   readonly pid: number;
-  /** AUDIT_ARCH_* */
+  /** The architecture of the call, as an AUDIT_ARCH_* value. */
   readonly architecture: number;
   readonly number: number;
   readonly args: readonly bigint[];
@@ -17,22 +17,22 @@ export interface Notification {
 
 /** The system calls of the trap for renames. Unless a method says otherwise, it throws a system error. */
 export interface TrapCalls {
-  /** From now on, the filter applies to this thread and to all that it starts. @returns its listener */
+  /** Applies the filter to this thread and to all that it starts from now on, and returns the filter's listener. */
   installFilter(filter: Uint8Array): number;
-  /** A descriptor that can be read once 8 bytes were written to it. */
+  /** Creates a descriptor that becomes readable when 8 bytes are written to it. */
   createEvent(): number;
   /** Binds a new Unix socket to a name in a folder, whose path may have any length. */
   listen(folder: string, name: string): number;
   accept(socket: number): number;
-  /** The descriptor that the peer has sent; null if it has closed the connection instead. */
+  /** Returns the descriptor that the peer has sent, or null if it has closed the connection instead. */
   receiveDescriptor(connection: number): number | null;
   /** Blocks until some of the descriptors can be read or have ended. */
   poll(descriptors: readonly number[]): ReadonlyMap<number, 'readable' | 'ended'>;
-  /** Null if the call was interrupted meanwhile. */
+  /** Returns the next waiting call, or null if it was interrupted meanwhile. */
   receive(listener: number): Notification | null;
-  /** Lets Linux run the call. Never throws: its process may have ended. */
+  /** Lets Linux run the call. It never throws, because the calling process may have ended. */
   resume(call: Pick<Notification, 'listener' | 'id'>): void;
-  /** Opens a folder as a process with this root would find it. Null if the path leads to none. */
+  /** Opens a folder as a process with this root would find it. Returns null if the path leads to none. */
   findFolder(root: string, path: Buffer): number | null;
 }
 
@@ -41,7 +41,9 @@ const SYS_OPENAT2 = 437n;
 const PR_SET_NO_NEW_PRIVS = 38;
 const SECCOMP_SET_MODE_FILTER = 1n;
 const NEW_LISTENER = 8n;
-/** From Linux 5.19 on: no signal handler interrupts a call that the listener has received. */
+/**
+ * The flag with which no signal handler interrupts a call that the listener has received. Linux knows it since 5.19.
+ */
 const WAIT_KILLABLE = 32n;
 const NOTIFICATION_RECEIVE = 0xc0502100n;
 const NOTIFICATION_SEND = 0xc0182101n;
@@ -56,7 +58,9 @@ const MSG_CMSG_CLOEXEC = 0x4000_0000;
 const POLLIN = 1;
 const O_PATH = 0o10000000;
 const RESOLVE_IN_ROOT = 0x10n;
-/** All trapped renames and the starts of sandboxes wait while a path is looked up. */
+/**
+ * The maximum number of tries for one path. All trapped renames and the starts of sandboxes wait while it is looked up.
+ */
 const LOOKUP_TRIES = 100;
 
 /** The sizes of structures of Linux on 64-bit processors, and the offsets of their fields. */
@@ -96,7 +100,7 @@ export async function loadTrapCalls(): Promise<TrapCalls> {
     throw Object.assign(new Error(`${call}: ${code}`), { code });
   }
 
-  /** These stay referenced, because structures point to them. */
+  /** These buffers must stay referenced, because structures point to them. */
   const text = allocate(2 * 4096 + 2);
   const vector = allocate(IOVEC.bytes);
   const control = allocate(CMSGHDR.bytes);

@@ -19,13 +19,13 @@ import { setImmediate } from 'node:timers/promises';
 import { errorCode } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 
-/** Comparing a usual /etc takes about 20 ms, so not every job pays for it. */
+/** How long the copy counts as current. Comparing a usual /etc takes about 20 ms, which not every job should pay. */
 const CURRENT_FOR_MS = 2_000;
 /** The times of files are coarse: a file that changed this recently may change again without getting a later one. */
 const SETTLED_AFTER_MS = 1_000;
 /** The first copy lets other work run after this many entries. */
 const ENTRIES_AT_ONCE = 50;
-/** The entry was removed or replaced since it was listed, or is closed to this user. */
+/** The error codes for an entry that was removed or replaced since it was listed, or is closed to this user. */
 const UNAVAILABLE = new Set(['ENOENT', 'ENOTDIR', 'ELOOP', 'EINVAL', 'ENXIO', 'EACCES', 'EPERM']);
 const OPEN_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 const REMOVAL = { recursive: true, force: true } as const;
@@ -36,8 +36,9 @@ type Copied = Map<string, Copied | string>;
 type Steps = Generator<undefined, void>;
 
 /**
- * A copy of what every user of the machine may read in some folders. A sandbox with the user of the node gets it instead
- * of these folders, where it could read what only that user may read, also files that appear while it runs.
+ * A copy of what every user of the machine may read in some folders. A sandbox that has the user of the node gets the
+ * copy instead of these folders. In the originals it could read that user's private files, including those that appear
+ * while it runs.
  */
 export class PublicCopy {
   readonly #folder: string;
@@ -50,9 +51,10 @@ export class PublicCopy {
   }
 
   /**
-   * @param folder for the copy; its contents are replaced
+   * Creates the first copy.
+   * @param folder the folder for the copy, whose contents are replaced
    * @param sources absolute paths of folders
-   * @throws as `update`
+   * @throws the errors of `update`
    */
   static async make(folder: string, sources: readonly string[]): Promise<PublicCopy> {
     await rm(folder, REMOVAL);
@@ -61,7 +63,7 @@ export class PublicCopy {
     return copy;
   }
 
-  /** Where the copy of a folder is; null for one that is not a source. */
+  /** Returns the path of a folder's copy, or null if the folder is not a source. */
   pathOf(source: string): string | null {
     return this.#copied.has(source) ? this.#folder + source : null;
   }
@@ -75,14 +77,15 @@ export class PublicCopy {
     if (now - this.#comparedAt > CURRENT_FOR_MS) this.#compare().forEach(() => {});
   }
 
-  /** Yields the number of entries so far. */
+  /** Brings the copy up to date step by step, and yields the number of entries so far. */
   *#compare(): Generator<number, void> {
     const startedAt = performance.now();
     let count = 0;
     for (const [source, copied] of this.#copied) {
       mkdirSync(this.#folder + source, { recursive: true });
       for (const _ of this.#copyFolder(source, this.#folder + source, copied)) {
-        if ((count += 1) > LIMITS.sandboxSettingsEntries) {
+        count += 1;
+        if (count > LIMITS.sandboxSettingsEntries) {
           throw new Error(`${source} has more than ${LIMITS.sandboxSettingsEntries} entries to copy for sandboxes`);
         }
         yield count;
@@ -91,7 +94,10 @@ export class PublicCopy {
     this.#comparedAt = startedAt;
   }
 
-  /** Entries are reached through the descriptor of the folder that was checked, whatever replaces it meanwhile. */
+  /**
+   * Updates the copy of a folder. Its entries are reached through the descriptor that was checked, whatever replaces
+   * the folder meanwhile.
+   */
   *#copyFolder(source: string, target: string, copied: Copied): Steps {
     using folder = openIfPublic(source);
     const names = new Set(folder?.stats.isDirectory() === true ? readdirSync(folder.path) : []);
@@ -115,7 +121,10 @@ export class PublicCopy {
     }
   }
 
-  /** Replaces the target atomically, because jobs may be reading it. @returns false if there is nothing to copy */
+  /**
+   * Replaces the target atomically, because jobs may be reading it.
+   * @returns false if there is nothing to copy
+   */
   #copyFile(source: string, target: string, listed: Stats): boolean {
     const next = `${this.#folder}/next`;
     rmSync(next, REMOVAL);
@@ -140,7 +149,10 @@ function isPublic(stats: Stats): boolean {
   return stats.isFile() && stats.size <= LIMITS.sandboxSettingsFileBytes;
 }
 
-/** Checks what was opened, because the name may belong to a private file by now. */
+/**
+ * Opens a path if every user may read it. The check applies to what was opened, because the name may belong to a
+ * private file by now.
+ */
 function openIfPublic(path: string): (Disposable & { fd: number; path: string; stats: Stats }) | null {
   const fd = ifAvailable(() => openSync(path, OPEN_FLAGS));
   if (fd === null) return null;

@@ -14,8 +14,9 @@ const SANDBOX_FD = '5';
 const JOB_FD = '6';
 
 /**
- * Comes after the filter of system calls: in its own user namespace the job could otherwise trace a process that has none
- * yet. bwrap has left the descriptors open.
+ * The beginning of a command that enters the job's user namespace, through descriptors that bwrap has left open. It
+ * must run after the seccomp filter is installed: in its own user namespace the job could otherwise trace a process
+ * that has no filter yet.
  */
 const BECOME_JOB = [
   NSENTER,
@@ -34,7 +35,7 @@ const CAPABILITIES_TO_SWITCH = ['CAP_SETUID', 'CAP_SETGID', 'CAP_SETPCAP'].flatM
 /** A request of ioctl_ns(2), the same on x64 and arm64. */
 const NS_GET_USERNS = 0xb701n;
 
-/** The user of the job; null for that of this process, which is not root. */
+/** The user of the job, or null for the user of this process if that is not root. */
 export type SandboxAccount = JobAccount | null;
 
 export interface EnteredSandbox {
@@ -71,7 +72,10 @@ interface OpenFile {
  */
 export type OpenOwner = (namespace: string) => OpenFile;
 
-/** What bwrap starts: it becomes the user of the job and starts its program, with `signals: 'blocked'` undone. */
+/**
+ * Returns what bwrap starts: a command that becomes the user of the job, undoes `signals: 'blocked'`, and starts the
+ * job's program.
+ */
 export function startCommand(
   account: SandboxAccount,
   { command, env, outputs: { stdout, stderr } }: JobProgram,
@@ -89,8 +93,8 @@ export function capabilityOptions(account: SandboxAccount): readonly string[] {
 }
 
 /**
- * A further process in a sandbox, with no more privileges than the job has. bwrap is there for the system calls that are
- * refused; it changes nothing else.
+ * Prepares a further process in a sandbox, with no more privileges than the job has. bwrap only installs the seccomp
+ * filter, and changes nothing else.
  * @param first the pid of the process that the launcher started for the attempt
  * @throws a system error
  */
@@ -122,11 +126,12 @@ export function enterSandbox(
 }
 
 /**
- * Without root, a process may enter a namespace only from the user namespace that owns it. There are three, each inside
- * the one before: that of the network, that in which bwrap has made the sandbox, and that of the job.
+ * Returns the beginning of a command that enters a sandbox without root. Such a process may enter a namespace only from
+ * the user namespace that owns it. There are three user namespaces, each inside the one before: that of the network,
+ * that in which bwrap has made the sandbox, and that of the job.
  */
 function enterAsOwner(inside: string): readonly string[] {
-  // With `--target`, nsenter 2.41 would enter them before the user namespace.
+  // With `--target`, nsenter 2.41 would enter the other namespaces before the user namespace.
   const withFile = (option: string) => `${option}=/proc/${inside}/ns/${option === '--mount' ? 'mnt' : option.slice(2)}`;
   const enter = (owner: string, options: readonly string[]) => [
     NSENTER,
@@ -149,20 +154,24 @@ function openOwners(inside: string, openOwner: OpenOwner): readonly OpenFile[] {
 }
 
 /**
- * The first process of the sandbox; null until that is complete. It makes the sandbox while it still sees the files of the
- * machine, as would others that enter its namespaces, and only then starts the job's program.
+ * Returns the first process of the sandbox, or null until the sandbox is complete. That process makes the sandbox while
+ * it still sees the files of the machine, as would others that enter its namespaces. Only then does it start the job's
+ * program.
  */
 function firstInside(bwrap: number): string | null {
   const first = firstChild(bwrap);
   return first === null || !hasOwnPids(first) || firstChild(first) === null ? null : first;
 }
 
-/** The commands before bwrap have children too, which are in the namespaces of the machine. */
+/**
+ * Returns whether a process is in another pid namespace. The commands before bwrap have children too, which are in the
+ * namespaces of the machine.
+ */
 function hasOwnPids(pid: string): boolean {
   try {
     return readlinkSync(`/proc/${pid}/ns/pid`) !== readlinkSync('/proc/self/ns/pid');
   } catch {
-    // It has ended.
+    // The process has ended.
     return false;
   }
 }

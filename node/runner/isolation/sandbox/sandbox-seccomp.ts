@@ -75,7 +75,7 @@ const REFUSED: Readonly<Record<string, readonly [x64: number | null, x86: number
 export const REFUSED_CALLS: readonly string[] = [...Object.keys(REFUSED), 'setns'];
 
 interface Architecture {
-  /** AUDIT_ARCH_* */
+  /** The architecture's AUDIT_ARCH_* value. */
   readonly audit: number;
   readonly refused: readonly number[];
   readonly clone: number;
@@ -87,15 +87,18 @@ interface Architecture {
 const X64: Architecture = { audit: AUDIT.x64, refused: numbers(0), clone: 56, setns: 308, ioctl: 16, socket: 41 };
 const X86: Architecture = { audit: AUDIT.x86, refused: numbers(1), clone: 120, setns: 346, ioctl: 54, socket: 359 };
 const ARM64: Architecture = { audit: AUDIT.arm64, refused: numbers(2), clone: 220, setns: 268, ioctl: 29, socket: 198 };
-/** Number of clone3 everywhere. Its flags are in memory, which a filter cannot read; libraries then use clone. */
+/**
+ * The number of clone3 on all architectures. Its flags are in memory, which a filter cannot read. After ENOSYS,
+ * libraries use clone instead.
+ */
 const CLONE3 = 435;
 /** CLONE_NEWNS, NEWCGROUP, NEWUTS, NEWIPC, NEWUSER, NEWPID and NEWNET. */
 export const NEW_NAMESPACES = 0x7e020000;
 const USER_NAMESPACE = 0x10000000;
-/** Types text into a terminal, which its other users then execute. */
+/** The request that types text into a terminal, which its other users then execute. */
 export const TIOCSTI = 0x5412;
 export const TIOCLINUX = 0x541c;
-/** Reaches the host of a virtual machine. */
+/** The address family that reaches the host of a virtual machine. */
 export const AF_VSOCK = 40;
 /** The x32 variant of x86-64 has its own numbers, above this one. */
 const X32 = 0x40000000;
@@ -103,7 +106,10 @@ const X32 = 0x40000000;
 const EPERM = REFUSE | 1;
 const ENOSYS = REFUSE | 38;
 
-/** The filter for `bwrap --seccomp`. @param architecture as `process.arch` */
+/**
+ * Returns the filter for `bwrap --seccomp`.
+ * @param architecture a value of `process.arch`
+ */
 export function seccompProgram(architecture: string): Uint8Array {
   const blocks = architecture === 'arm64' ? [ARM64] : [X64, X86];
   return encodeFilter([...blocks.flatMap(block), give(EPERM)]);
@@ -118,7 +124,8 @@ function block({ audit, refused, clone, setns, ioctl, socket }: Architecture): r
     unless(IF_EQUAL, CLONE3),
     give(ENOSYS),
     ...onArgument(clone, 0, [unless(IF_ANY_BIT, NEW_NAMESPACES), give(EPERM)]),
-    // Entering a user namespace takes privileges in it, which a job has in none. Commands enter that of the job by this.
+    // Entering a user namespace needs privileges in it, which a job has in none. The call is allowed because commands
+    // use it to enter the job's user namespace.
     ...onArgument(setns, 1, [unless(IF_EQUAL, USER_NAMESPACE), give(ALLOW), give(EPERM)]),
     ...onArgument(ioctl, 1, [unless(IF_EQUAL, TIOCSTI), give(EPERM), unless(IF_EQUAL, TIOCLINUX), give(EPERM)]),
     ...onArgument(socket, 0, [unless(IF_EQUAL, AF_VSOCK), give(EPERM)]),

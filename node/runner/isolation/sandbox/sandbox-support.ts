@@ -13,7 +13,7 @@ import { createSandboxes } from './sandbox.ts';
 
 export interface SandboxSupportDependencies {
   readonly tryEnclosure: TryEnclosure;
-  /** A string describes what is missing. */
+  /** The networks for jobs, or a string that describes what is missing. */
   readonly networks: JobNetworks | string;
   readonly openRenames: () => Promise<FolderRenames>;
 }
@@ -21,7 +21,7 @@ export interface SandboxSupportDependencies {
 /**
  * Finds out whether jobs can run in sandboxes here, by starting one.
  * @param dataDir the data folder of the node
- * @returns how, or what is missing
+ * @returns the isolation, or a string that describes what is missing
  */
 export async function detectSandboxes(
   { tryEnclosure, networks, openRenames }: SandboxSupportDependencies,
@@ -54,7 +54,7 @@ export async function detectSandboxes(
   return typeof tried === 'string' ? explain(tried) : { ...tried, enclose: createSandboxes(dependencies) };
 }
 
-/** What to do about a message of bwrap. */
+/** Turns the message of a failed trial into advice. */
 function explain(message: string): string {
   const text = message.split('\n').at(-1) ?? '';
   if (text.includes('Unknown option')) return `install bubblewrap 0.8 or newer (${text})`;

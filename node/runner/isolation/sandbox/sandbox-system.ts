@@ -14,7 +14,7 @@ import {
   shownFolders,
 } from './shown-folders.ts';
 
-/** Programs adapt to the processors that are described here. */
+/** The folder that describes the processors, to which programs adapt. */
 const PROCESSORS = '/sys/devices/system';
 const RESOLVER = '/etc/resolv.conf';
 
@@ -22,18 +22,22 @@ const RESOLVER = '/etc/resolv.conf';
 export interface SandboxSystem {
   /** The arguments of bwrap. */
   readonly options: readonly string[];
-  /** Whether a file of the machine is in these folders. */
+  /** Returns whether a file of the machine is in these folders. */
   shows(file: string): boolean;
 }
 
 /**
  * Describes the machine as it is now.
- * @param added as `Assignment.sandboxPaths`
- * @throws as `PublicCopy.update`
+ * @param added the folders of `Assignment.sandboxPaths`
+ * @throws the errors of `PublicCopy.update`
  */
 export type DescribeSystem = (added: readonly string[]) => SandboxSystem;
 
-/** @param dataDir the data folder of the node @throws as `PublicCopy.make` */
+/**
+ * Copies the machine's settings if sandboxes need that, and returns the function that describes their system.
+ * @param dataDir the data folder of the node
+ * @throws the errors of `PublicCopy.make`
+ */
 export async function openSandboxSystem(user: SandboxUser, dataDir: string): Promise<DescribeSystem> {
   const copy = await PublicCopy.make(
     `${runnerRoot(dataDir)}/sandbox-settings`,
@@ -81,7 +85,7 @@ function emptyAt(path: string): readonly string[] {
   return ['--perms', '0755', '--tmpfs', path];
 }
 
-/** Fixed arguments of bwrap; paths with spaces must not be among them. */
+/** Splits fixed arguments of bwrap at spaces. Paths that may contain spaces must not be among them. */
 export function words(text: string): readonly string[] {
   return text.split(' ');
 }
@@ -90,13 +94,18 @@ function memoryAt(path: string): string {
   return `--perms 1777 --size ${LIMITS.sandboxTmpBytes} --tmpfs ${path}`;
 }
 
-/** Folders that bwrap makes without being asked are closed to other users than its own. */
+/**
+ * Returns the options that create the parents of a path. Folders that bwrap creates implicitly are closed to all users
+ * but its own.
+ */
 export function parentFolders(path: string): readonly string[] {
   const parent = dirname(path);
   return parent === '/' ? [] : [...parentFolders(parent), '--dir', parent];
 }
 
-/** The file with the name servers is often a link to a folder that a sandbox does not have. */
+/**
+ * Returns the options that provide the resolver file, which is often a link into a folder that a sandbox does not have.
+ */
 function resolverOptions(dataDir: string, shows: SandboxSystem['shows']): readonly string[] {
   try {
     const path = realpathSync.native(RESOLVER);
@@ -106,6 +115,7 @@ function resolverOptions(dataDir: string, shows: SandboxSystem['shows']): readon
     if (!existsSync(own) || readFileSync(own, 'utf8') !== changed) writeFileSync(own, changed, { mode: 0o644 });
     return [...parentFolders(path), '--ro-bind', own, path];
   } catch {
+    // The machine may have no resolver file. After any failure, the sandbox starts without a special mount for it.
     return [];
   }
 }

@@ -39,7 +39,7 @@ const NAMESPACES = words('--unshare-pid --unshare-ipc --unshare-uts --unshare-cg
 /** The descriptors at which bwrap finds its files, in the order of `LaunchRequest.files`. */
 const ARGUMENTS = '3';
 const SECCOMP = '4';
-/** That of the first file of the network, if it has some. */
+/** The descriptor of the network's first file, if it has any. */
 const NETWORK = 5;
 const TMP = '/tmp';
 /** How bwrap reports the exit code for a program that does not exist. */
@@ -103,7 +103,7 @@ export function createSandboxes(dependencies: SandboxDependencies): Enclose {
   };
 }
 
-/** All processes of the attempt inherit the filter of the trap, also those that a client starts in it. */
+/** Lets the trap start all processes of the attempt, including those of clients, so that they inherit its filter. */
 function startedBy({ spawn }: RenameTrap, { request, enter, ...rest }: ReadyPreparation): ReadyPreparation {
   const enterTrapped: ReadyPreparation['enter'] = (wanted, first) => {
     const entry = enter?.(wanted, first) ?? { kind: 'notReady' };
@@ -123,12 +123,12 @@ function findProgram(name: string, { cwd, env }: WantedProcess, { work, keptInpu
   return found.kind === 'notFound' ? findIn(keptInputs) : found;
 }
 
-/** The same path in another folder, if it is in the first one. */
+/** Returns the same path below `to` if it is below `from`, and otherwise the path unchanged. */
 function movePath(path: string, from: string, to: string): string {
   return isWithin(path, from) ? to + path.slice(from.length) : path;
 }
 
-/** Null if the sandbox has this program of the machine. */
+/** Returns why the sandbox does not see a program of the machine, or null if it does. */
 function whyHidden(
   executable: string,
   { system, layout }: { readonly system: SandboxSystem; readonly layout: AttemptLayout },
@@ -149,11 +149,14 @@ interface Sandboxed {
   readonly network: JobNetwork;
   /** Further arguments of bwrap. */
   readonly options: readonly string[];
-  /** What explains the exit code of a program that was not found, if anything does. */
+  /** Returns the explanation for the exit code of a program that was not found, or null if there is none. */
   readonly whyNotFound: () => string | AttemptEnd | null;
 }
 
-/** @throws Fault or a system error */
+/**
+ * Prepares the start of bwrap.
+ * @throws Fault or a system error
+ */
 export function prepare(
   {
     executable,
@@ -176,7 +179,8 @@ export function prepare(
     ...words(`--remount-ro /dev --remount-ro / --seccomp ${SECCOMP} --json-status-fd 1 --clearenv`),
     ...start.options,
   ];
-  // Other users can read the arguments of a process, and the variables may be secret.
+  // The options are passed in a file, because other users can read the arguments of a process, and the variables may be
+  // secret.
   const errors = makeMemoryFile('');
   let secret: MemoryFile;
   try {
@@ -194,7 +198,7 @@ export function prepare(
     request: {
       executable: argv[0] ?? '',
       argv,
-      // By this variable the processes of an attempt are found after their runner process has died.
+      // This variable identifies the processes of an attempt after their runner process has died.
       env: { QUORATE_OUTPUTS: outputs },
       cwd: '/',
       stdin,
@@ -228,7 +232,8 @@ export function prepare(
 }
 
 /**
- * Among its messages, bwrap reports the exit code of the program if it could start one. The job cannot prevent that.
+ * Returns the failure that bwrap's messages describe, or null. If bwrap could start the program, it also reports the
+ * exit code there, which the job cannot prevent.
  */
 function failureIn(output: string): string | AttemptEnd | null {
   const lines = output.split('\n');
@@ -239,7 +244,10 @@ function failureIn(output: string): string | AttemptEnd | null {
   return isCausedByJob ? text.trim() : machineUnable(`this machine could not create its sandbox: ${text.trim()}`);
 }
 
-/** Runtimes such as Java and Node.js read there how many threads and how large a heap they may have. */
+/**
+ * Returns the options that show the job's control groups. Runtimes such as Java and Node.js read there how many threads
+ * and how large a heap they may have.
+ */
 function groupOptions(groups: ReadonlyMap<string, string>): readonly string[] {
   return [...groups].flatMap(([at, folder]) => [...parentFolders(at), '--ro-bind-try', folder, at]);
 }

@@ -2,23 +2,26 @@ import { lstatSync, realpathSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname } from 'node:path';
 
-/** The programs of a machine. */
+/** The folders with the programs of a machine. */
 const PROGRAMS = ['/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', '/usr', '/nix', '/gnu'];
-/** Their settings, among which are keys and tokens. */
+/** The folders with the settings of a machine, among which are keys and tokens. */
 const SETTINGS = ['/etc', '/usr/etc', '/usr/local/etc'];
-/** Applications keep both in one folder there. */
+/** The folder in which applications keep their programs and settings together. */
 const APPLICATIONS = '/opt';
 
 /**
- * `node`: sandboxes have the user of the node, which is not root, so permissions do not protect what only that user may
- * read.
+ * Which user sandboxes have. With `node` it is the user of the node, which is not root, so permissions do not protect
+ * that user's private files.
  */
 export type SandboxUser = 'node' | 'other';
 
 /** How a sandbox sees a folder of its machine. */
 export interface ShownFolder {
   readonly path: string;
-  /** `copy`: only what every user may read. `link`: it is a symbolic link, as on the machine. */
+  /**
+   * With `copy`, the sandbox sees only what every user may read. With `link`, it sees a symbolic link, as on the
+   * machine.
+   */
   readonly as: 'itself' | 'copy' | 'link' | 'empty';
 }
 
@@ -26,18 +29,18 @@ export interface ShownFoldersOptions {
   readonly user: SandboxUser;
   /** The data folder of the node. */
   readonly dataDir: string;
-  /** Those that the operator has added. */
+  /** The folders that the operator has added. */
   readonly added: readonly string[];
 }
 
-/** The folders of which sandboxes with the user of the node get a copy. */
+/** Returns the folders of which sandboxes with the user of the node get a copy. */
 export function settingsFolders(): readonly string[] {
   return SETTINGS.filter((path) => lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true);
 }
 
 /**
- * The list of what a sandbox sees of its machine, parents first. Everything else, such as /home, /var, /srv and /run,
- * does not exist for it.
+ * Returns the folders that a sandbox sees of its machine, parents first. Everything else, such as /home, /var, /srv and
+ * /run, does not exist for it.
  * @throws a system error
  */
 export function shownFolders({ user, dataDir, added }: ShownFoldersOptions): readonly ShownFolder[] {
@@ -58,17 +61,21 @@ export function shownFolders({ user, dataDir, added }: ShownFoldersOptions): rea
   return [...shown, ...empty].toSorted((one, other) => one.path.length - other.path.length);
 }
 
-/** How a sandbox gets a file of the machine, under whatever path; null if it does not. */
+/** Returns how a sandbox sees a file of the machine, under whatever path, or null if it does not. */
 export function howShown(folders: readonly ShownFolder[], file: string): 'itself' | 'copy' | null {
   const ways = pathsInside(folders, file).map((path) => folders.findLast((folder) => isWithin(path, folder.path))?.as);
-  return ways.includes('itself') ? 'itself' : ways.includes('copy') ? 'copy' : null;
+  if (ways.includes('itself')) return 'itself';
+  return ways.includes('copy') ? 'copy' : null;
 }
 
 export function isWithin(path: string, folder: string): boolean {
   return path === folder || path.startsWith(`${folder}/`);
 }
 
-/** Where a path of the machine is in a sandbox. A shown folder may be a link to one that contains it. */
+/**
+ * Returns the paths at which a sandbox sees a path of the machine. A shown folder may be a link to one that contains
+ * it.
+ */
 function pathsInside(folders: readonly ShownFolder[], path: string): readonly string[] {
   const real = realPath(path);
   return folders.flatMap((folder) => {
@@ -77,21 +84,23 @@ function pathsInside(folders: readonly ShownFolder[], path: string): readonly st
   });
 }
 
-/** Null if it does not exist for this process. */
+/** Resolves the links in a path, or returns null if it does not exist for this process. */
 function realPath(path: string): string | null {
   try {
     return realpathSync.native(path);
   } catch {
+    // A path that this process cannot reach is not shown to sandboxes either.
     return null;
   }
 }
 
-/** The home folder of this user, unless it is a folder of the system, as for `bin`. A user without a name has none. */
+/** Returns the home folder of this user, unless it is a folder of the system, as for the user `bin`. */
 function ownHome(): readonly string[] {
   try {
     const home = homedir();
     return statSync(home).uid === process.getuid?.() && dirname(home) !== '/' ? [home] : [];
   } catch {
+    // A user without a name has no home folder, and that of another user may not exist.
     return [];
   }
 }

@@ -4,7 +4,7 @@ import { pathInside, type SystemFiles } from './path-inside.ts';
 
 /** Who a program in a container is, as its system defines it. */
 export interface ContainerUser {
-  /** Null for a number without an entry. */
+  /** The user's name, or null for a number without an entry. */
   readonly name: string | null;
   readonly uid: number;
   readonly gid: number;
@@ -14,9 +14,12 @@ export interface ContainerUser {
 
 /** The largest number that Linux accepts. */
 const ID_MAX = 2 ** 32 - 2;
-/** Enough for about 60,000 users. The runner process handles nothing else while it reads them. */
+/**
+ * The maximum size of /etc/passwd and /etc/group, which is enough for about 60,000 users. The runner process handles
+ * nothing else while it reads them.
+ */
 const TABLE_BYTES_MAX = 4 * 1024 * 1024;
-/** How opening a socket or a device fails, and following links that lead nowhere. */
+/** The error codes for opening a socket or a device, and for following links that lead nowhere. */
 const UNREADABLE: ReadonlySet<string | undefined> = new Set(['ENXIO', 'EACCES', 'ELOOP', 'ENAMETOOLONG']);
 /** Opening a pipe must not wait for a process that writes to it. */
 const OPEN_FLAGS = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
@@ -55,7 +58,7 @@ function numberOf(text: string): number | null {
 }
 
 /**
- * Images without these files have no names.
+ * Returns the fields of each line of /etc/passwd or /etc/group, or no lines if the image lacks the file.
  * @throws Rejection `invalidRequest` if the image has something else in their place, or a system error
  */
 function readTable(system: SystemFiles, path: string): readonly (readonly string[])[] {
@@ -77,7 +80,7 @@ function unreadable(path: string): Rejection {
   });
 }
 
-/** Null if it is not a regular file, or is too large. */
+/** Returns the text of a file, or null if it is not a regular file or is too large. */
 function readTableFile(path: string): string | null {
   const file = openSync(path, OPEN_FLAGS);
   try {

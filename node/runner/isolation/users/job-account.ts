@@ -9,13 +9,14 @@ export const NSENTER = '/usr/bin/nsenter';
 export const SETPRIV = '/usr/bin/setpriv';
 const SHELL = '/bin/sh';
 const SANDBOX_USER = 'nobody';
-/** Numbers without a name, for a node whose plain jobs have the usual user of sandboxes. */
+/** The user and group of sandboxes if plain jobs already have `SANDBOX_USER`. These numbers have no name. */
 const OTHER_SANDBOX_USER = '65533:65533';
 
 /** The user as which jobs run, if that is not the user of this process. */
 export type JobAccount = Omit<ContainerUser, 'home'>;
 
 /**
+ * Looks up an account of this machine.
  * @param user a name or number, possibly with `:GROUP`. Names are those of /etc/passwd and /etc/group
  * @throws Rejection `invalidRequest`
  */
@@ -35,8 +36,8 @@ export function findJobAccount(user: string): JobAccount {
 }
 
 /**
- * The user of a job in a sandbox; null for that of this process, which is not root. It is not the user of plain jobs, who
- * could read the environment and the files of its processes through /proc.
+ * Returns the user of a job in a sandbox, or null if this process is not root and the job keeps its user. It is never
+ * the user of plain jobs, who could read the environment and the files of the sandbox's processes through /proc.
  * @param plainUser the user of plain jobs, if that is not root
  * @throws Rejection `invalidRequest`
  */
@@ -47,14 +48,14 @@ export function findSandboxAccount(plainUser: string | null): JobAccount | null 
   return isTaken ? findJobAccount(OTHER_SANDBOX_USER) : usual;
 }
 
-/** The variables that name the user of a job. */
+/** Returns the variables that name the user of a job. */
 export function accountVariables({ name }: JobAccount): Readonly<Record<string, string>> {
   return name === null ? {} : { USER: name, LOGNAME: name };
 }
 
 /**
- * The beginning of a command that runs the rest as another user.
- * @param privileges `none`: it can gain none, through `sudo` or otherwise
+ * Returns the beginning of a command that runs the rest as another user.
+ * @param privileges with `none`, the command cannot gain privileges through `sudo` or otherwise
  */
 export function becomeUser(
   { uid, gid, additionalGids }: JobAccount,
@@ -67,11 +68,11 @@ export function becomeUser(
 }
 
 /**
- * A command that starts the program of a job with its variables. They have neutral names until then: some, such as
- * LD_PRELOAD, would change the programs that run before it as root. Their values are not in the arguments, which other
- * users can read.
- * @param signals `reset`: unblocks them
- * @param cwd where it starts; default: where `env` does
+ * Returns a command that starts the program of a job with its variables. Until then the variables have neutral names:
+ * some, such as LD_PRELOAD, would change the programs that run before as root. Their values are not in the arguments,
+ * which other users can read.
+ * @param signals `reset` unblocks all signals
+ * @param cwd the working directory; by default that of `env`
  */
 export function withVariables(
   command: readonly string[],
@@ -93,7 +94,7 @@ function neutral(index: number): string {
   return `V${index}`;
 }
 
-/** For `env -S`. */
+/** Quotes a word for `env -S`. */
 function quote(text: string): string {
   return `'${text.replaceAll(/['\\]/g, String.raw`\$&`)}'`;
 }

@@ -5,16 +5,17 @@ import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { Assignment } from '../../protocol/ports.ts';
 import type { JobAccount } from './job-account.ts';
 
-/** Others can reach what is inside if they know its name, but cannot list it. */
+/** The mode with which others can reach what is in a folder if they know its name, but cannot list it. */
 export const PASSAGE_MODE = 0o711;
 const OTHERS = 0o077;
 
 /**
- * The user gets the folders, and the files that are the job's own: those that are writable or have no other link. A file
- * that other jobs use too stays as it is, and is replaced by a copy if the user could not read it. The inputs may contain a
- * link with any name that can be predicted, and nothing may be written through it, so `mktemp` makes that copy.
+ * The script of `giveInputs`. The user gets the folders, and the files that are the job's own: those that are writable
+ * or have no other link. A file that other jobs use too stays as it is, and is replaced by a copy if the user could not
+ * read it. `mktemp` names that copy, because the inputs may contain a link with any predictable name, and nothing may
+ * be written through it.
  *
- * What the user owns already is not touched, or an unchanged cache would seem changed.
+ * What the user already owns is not touched, because an unchanged cache would otherwise seem changed.
  */
 const GIVE_INPUTS_SCRIPT = `PATH=${DEFAULT_PATH}
 work=$1 owner=$2 mode=$3
@@ -44,22 +45,34 @@ export function openPathTo({ root }: Pick<AttemptLayout, 'root'>): void {
   }
 }
 
-/** @throws a system error */
+/**
+ * Lets other users pass through the folder of an attempt.
+ * @throws a system error
+ */
 export function openAttempt({ root }: Pick<AttemptLayout, 'root'>): void {
   chmodSync(root, PASSAGE_MODE);
 }
 
-/** @throws a system error */
+/**
+ * Returns whether other users can pass through the folder of an attempt.
+ * @throws a system error
+ */
 export function isAttemptOpen({ root }: Pick<AttemptLayout, 'root'>): boolean {
   return (lstatSync(root).mode & 0o777) === PASSAGE_MODE;
 }
 
-/** Once a job has ended, the next ones of the same user cannot reach its files. @throws a system error */
+/**
+ * Closes the folder of an ended attempt, so that later jobs of the same user cannot reach its files.
+ * @throws a system error
+ */
 export function closeAttempt({ root }: Pick<AttemptLayout, 'root'>): void {
   chmodSync(root, OWN_FOLDER_MODE);
 }
 
-/** Gives the temporary folder and the standard input to the user of the job. @throws a system error */
+/**
+ * Gives the temporary folder and the standard input to the user of the job.
+ * @throws a system error
+ */
 export function giveStreams(
   { tmp, stdin }: Pick<AttemptLayout, 'tmp' | 'stdin'>,
   usedStdin: string,
@@ -84,10 +97,10 @@ export function giveFolders(
 }
 
 /**
- * The beginning of a command that gives the folders and files of the inputs to the user of a job, as root, and then runs
- * the rest. There may be many, and the runner process has no time for them. Empty for a job without inputs.
- * @param mode of the attempt's folder afterwards. Before that, it must be closed to others, who could replace folders by
- * links.
+ * Returns the beginning of a command that gives the inputs to the user of a job, as root, and then runs the rest. A
+ * command does this because there may be too many files for the runner process. It is empty for a job without inputs.
+ * @param mode the mode of the attempt's folder afterwards. Until then the folder must be closed to others, who could
+ * replace folders by links.
  */
 export function giveInputs(
   { work }: Pick<AttemptLayout, 'work'>,

@@ -4,9 +4,9 @@ const LINKS_MAX = 40;
 
 /** The files of a system. */
 export interface SystemFiles {
-  /** Its root, or folders that an overlay would merge, the topmost first. */
+  /** The root of the system, or the folders that an overlay would merge, the topmost first. */
   readonly layers: readonly string[];
-  /** Whether the same folder in lower layers is hidden. Default: false. */
+  /** Returns whether a folder hides the same one in lower layers. By default none does. */
   readonly isOpaque?: (folder: string) => boolean;
 }
 
@@ -14,7 +14,10 @@ type Entry =
   | { readonly kind: 'folder'; readonly parts: readonly string[] }
   | { readonly kind: 'link' | 'other'; readonly path: string };
 
-/** Follows symbolic links as a process does that sees the system. @throws a system error */
+/**
+ * Returns the path on this machine of a file in the system. It follows symbolic links as a process inside would.
+ * @throws a system error
+ */
 export function pathInside({ layers, isOpaque = () => false }: SystemFiles, path: string): string {
   let rest = path.split('/');
   /** The folders on the way, each with its parts in the layers. */
@@ -58,7 +61,7 @@ function find(folders: readonly string[], name: string, isOpaque: (folder: strin
   return { kind: 'folder', parts };
 }
 
-/** An upper layer marks what it has removed with a device that has the number 0. */
+/** Returns whether an entry marks a removal, which an upper layer does with a device that has the number 0. */
 function isWhiteout(stats: Stats): boolean {
   return stats.isCharacterDevice() && stats.rdev === 0;
 }

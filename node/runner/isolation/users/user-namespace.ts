@@ -7,17 +7,17 @@ import { findCommand } from '../../system/find-command.ts';
 import { NSENTER } from './job-account.ts';
 
 /**
- * Makes a namespace, and lets the system assign its ids, which only a process outside can request. Ends with its input.
- * Arguments: those of `newuidmap` and of `newgidmap`, each in one text.
+ * The script that makes a namespace and lets the system assign its ids, which only a process outside can request. It
+ * ends with its input. Its two arguments hold those of `newuidmap` and of `newgidmap`.
  */
 const SCRIPT = `unshare --user /bin/sh -c 'echo $$; exec cat' | {
   read -r pid || exit
   newuidmap "$pid" $1 && newgidmap "$pid" $2 && echo "$pid" || kill "$pid"
 }`;
 
-/** Images use ids up to 65534. */
+/** The minimum number of subordinate ids. Images use ids up to 65534. */
 const IDS_MIN = 65_536;
-/** Below are the ids that systems give to users. */
+/** The lowest subordinate id that is suggested. Systems give lower ids to users. */
 const FIRST_FREE = 100_000;
 
 /**
@@ -49,10 +49,10 @@ interface Entry extends IdRange {
 }
 
 /**
- * A user namespace in which a process of this user is root and can switch to other users, as those of an image do. To the
- * machine they are subordinate ids of this user. This process keeps the namespace open, but cannot enter it itself,
- * because it has several threads.
- * @returns what is missing if there can be none here
+ * Opens a user namespace in which a process of this user is root, and can switch to other users, as the programs of an
+ * image do. To the machine those are subordinate ids of this user. This process keeps the namespace open, but cannot
+ * enter it itself, because it has several threads.
+ * @returns a string that describes what is missing if there can be none here
  */
 export async function openUserNamespace(hold: Hold): Promise<UserNamespace | string> {
   for (const name of ['newuidmap', 'newgidmap']) {
@@ -61,7 +61,8 @@ export async function openUserNamespace(hold: Hold): Promise<UserNamespace | str
   }
   const ids = findSubordinateIds();
   if (typeof ids === 'string') return ids;
-  const [uid = 0, gid = 0] = [process.getuid?.(), process.getgid?.()];
+  const uid = process.getuid?.() ?? 0;
+  const gid = process.getgid?.() ?? 0;
   const mappings = [idMapArguments(uid, ids.users), idMapArguments(gid, ids.groups)].map((mapping) =>
     mapping.join(' '),
   );
@@ -80,7 +81,7 @@ export async function openUserNamespace(hold: Hold): Promise<UserNamespace | str
   }
 }
 
-/** Those of the user of this process; a string describes what is missing. */
+/** Returns the subordinate ids of this process's user, or a string that describes what is missing. */
 function findSubordinateIds(): SubordinateIds | string {
   const uid = process.getuid?.() ?? 0;
   let name: string;
@@ -95,7 +96,10 @@ function findSubordinateIds(): SubordinateIds | string {
   );
 }
 
-/** @param tables with a line `OWNER:FIRST:COUNT` for each range */
+/**
+ * Returns the subordinate ids of a user, or advice if there are too few.
+ * @param tables texts with a line `OWNER:FIRST:COUNT` for each range
+ */
 export function selectSubordinateIds(
   { uid, name }: { readonly uid: number; readonly name: string },
   tables: { readonly users: string; readonly groups: string },
@@ -110,7 +114,10 @@ export function selectSubordinateIds(
   return `its user has no subordinate ids for containers; add them: usermod --add-subuids ${range} --add-subgids ${range} ${name}`;
 }
 
-/** Sorted. A table may have ids of a user twice, by its name and by its number, but the system assigns each only once. */
+/**
+ * Sorts ranges and removes their overlaps. A table may list ids twice, under the user's name and number, but the system
+ * assigns each only once.
+ */
 function withoutOverlap(ranges: readonly IdRange[]): readonly IdRange[] {
   let end = 0;
   return ranges
@@ -127,8 +134,8 @@ function countIds(ranges: readonly IdRange[]): number {
 }
 
 /**
- * The arguments of `newuidmap` and `newgidmap`: 0 is the caller itself, and the others follow in the order of their
- * numbers, as podman does it. Images that it has stored belong to these ids.
+ * Returns the arguments of `newuidmap` and `newgidmap`. The id 0 is the caller itself, and the others follow in the
+ * order of their numbers. podman maps them in the same way, and the images that it has stored belong to these ids.
  */
 export function idMapArguments(own: number, ranges: readonly IdRange[]): readonly string[] {
   let next = 1;
