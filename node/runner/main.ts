@@ -174,7 +174,7 @@ async function startRunner(
   return { runner, server, close };
 }
 
-/** Also kills the jobs that an earlier runner process has left. */
+/** Opens the store of attempts, and kills the jobs that an earlier runner process has left. */
 function openStore(
   dependencies: Pick<AttemptStoreDependencies, 'logger' | 'launcher' | 'remover'>,
   layout: RunnerLayout,

@@ -17,10 +17,13 @@ export interface RunnerOptions extends Pick<JobProcessLimits, 'signalOrder'> {
   readonly openOutputMs: number;
   /** The process exits after this time without a node, jobs and unconfirmed ends. */
   readonly idleExitMs: number;
-  /** A successor that has waited this long starts only when the node says so: a node that works withdraws it sooner. */
+  /** A successor that has waited this long starts only when the node says so. A healthy node withdraws it sooner. */
   readonly successorWaitMs: number;
   readonly launcher: Launcher['name'];
-  /** How the processes of a job are found. `search`: without control groups, so its limits are not enforced. */
+  /**
+   * How the processes of a job are found. With `search` there are no control groups, so the job's limits are not
+   * enforced.
+   */
   readonly processes: 'groups' | 'search';
   /** The PATH of jobs; null for `DEFAULT_PATH`. */
   readonly path: string | null;
@@ -29,7 +32,7 @@ export interface RunnerOptions extends Pick<JobProcessLimits, 'signalOrder'> {
   readonly heldMax: number;
   readonly kept: RetentionLimits;
   readonly disk: DiskWatchOptions;
-  /** Null: only the file system limits the disk space. */
+  /** A further limit on the disk space, or null if only the file system limits it. */
   readonly diskLimit: DiskLimitOptions | null;
   /** The memory that the machine offers to jobs; null if that is unknown. */
   readonly memoryBytes: number | null;

@@ -30,7 +30,7 @@ import type { Assignment } from './protocol/ports.ts';
 import type { AttemptStore } from './folders/attempt-store.ts';
 import type { Remover } from './folders/remover.ts';
 
-/** Jobs must have ended after the lease expires and before the leader declares the runner lost. */
+/** The grace period after the lease has expired. Jobs must have ended before the leader declares the runner lost. */
 const LEASE_GRACE_MS = 2_000;
 
 type WatchOptions = Pick<RunnerOptions, 'disk' | 'diskLimit' | 'memoryBytes' | 'processes'> & {
@@ -41,18 +41,18 @@ export interface RunnerDependencies {
   readonly logger: Logger;
   readonly launcher: Launcher;
   readonly enclosures: Enclosures;
-  /** What is missing for others. */
+  /** What is missing for each unavailable isolation. */
   readonly missing: ReadonlyMap<Isolation, string>;
-  /** As in `OfferedIsolations`. */
+  /** For each isolation, true if it can use overlays, or the reason why not. See `OfferedIsolations`. */
   readonly overlays: ReadonlyMap<Isolation, true | string>;
-  /** As in `OfferedIsolations`; null if all limits hold. */
+  /** Which limits of jobs do not hold and why, or null if all hold. */
   readonly unenforced: string | null;
   /** Resolves once each isolation is in `enclosures` or `missing`. */
   readonly detection: Promise<void>;
   readonly processes: JobProcessesFactory;
   readonly makePipe: MakePipe;
   readonly makeInputPipe: MakeInputPipe;
-  /** Null where this machine offers no terminals. */
+  /** Opens a pseudo-terminal. It is null where this machine offers none. */
   readonly openTerminal: OpenTerminal | null;
   readonly remover: Remover;
   readonly store: AttemptStore;
@@ -128,7 +128,10 @@ export class Runner {
     }
   }
 
-  /** Most attempts start at once. Some first wait for a predecessor, for the trial of their isolation, or for devices. */
+  /**
+   * Starts an attempt, usually at once. Some first wait for a predecessor, for the trial of their isolation, or for
+   * devices.
+   */
   #start(assignment: Assignment, after?: AttemptKey): void {
     const { enclosures, detection, logger } = this.#dependencies;
     const { job, attempt, incarnation = this.#options.incarnation, isolation = 'process' } = assignment;
@@ -156,7 +159,8 @@ export class Runner {
     // The node must withdraw an unplugged device before it gives the capacity of this attempt to the next job.
     this.#devices.releaseEnded();
     send({ kind: 'event', event }, this.#successors.reserveAfter(event));
-    // This runs before the next message, so `withdraw` does not reach an attempt whose predecessor was reported.
+    // The callback runs before the next message, so `withdraw` does not reach an attempt whose predecessor was
+    // reported.
     Promise.resolve()
       .then(() => {
         this.#devices.advance();
@@ -165,11 +169,12 @@ export class Runner {
       .catch((err: unknown) => logger.error({ err }, 'a waiting attempt could not be started'));
   }
 
+  /** The number of running attempts. */
   get live(): number {
     return this.#attempts.running.length;
   }
 
-  /** No attempt is running, and every end was confirmed. */
+  /** Whether no attempt is running, and every end was confirmed. */
   get isIdle(): boolean {
     return this.#attempts.held.length === 0;
   }
@@ -181,7 +186,7 @@ export class Runner {
     });
   }
 
-  /** The listener is called whenever an attempt has started. */
+  /** Sets the listener that is called whenever an attempt has started. */
   onStart(listener: () => void): void {
     this.#onStart = listener;
   }
@@ -191,7 +196,7 @@ export class Runner {
     return this.#exec.open(request, client);
   }
 
-  /** Called several times per second, and less often while it is idle. */
+  /** Does the periodic work. It is called several times per second, and less often while the runner is idle. */
   tick(): void {
     ifExpired(this.#dependencies.lease, () => {
       const reason = 'its runner had no contact with the cluster until its lease expired';

@@ -9,7 +9,7 @@ import type { ProcessExit } from '../launch/launcher.ts';
 import type { EndCause } from './job-process.ts';
 import type { AttemptResult } from './start-attempt.ts';
 
-/** The end that the cluster records for an attempt. `startedAt` is null if the job's program never ran. */
+/** Returns the end that the cluster records for an attempt. `startedAt` is null if the job's program never ran. */
 export function decideEnd(
   { process, command, together, failure, lostOutput, notes }: AttemptResult,
   { work }: AttemptLayout,
@@ -20,7 +20,7 @@ export function decideEnd(
       const isMachineFault = failure !== null && typeof failure !== 'string';
       if (isMachineFault && end.outcome === 'failed' && end.signal === null) return { startedAt: null, end: failure };
       const reasons = [end.reason, isMachineFault ? failure.reason : failure, lostOutput];
-      // Why the runner has ended a job is compared as text, so no notes are added to it.
+      // The reason for which the runner has ended a job is compared as text, so no notes are added to it.
       if (process.cause === null) reasons.push(...notes);
       const reason = reasons.filter((text) => text !== null).join('; ') || null;
       return { startedAt: process.startedAt, end: { ...end, reason } };
@@ -39,11 +39,11 @@ export function decideEnd(
   }
 }
 
-/** The end of an attempt whose first process has exited. */
+/** Returns the end of an attempt whose first process has exited. */
 export function judgeExit(exit: ProcessExit, cause: EndCause | null, together: ProcessesReport): AttemptEnd {
   const end = decideOutcome(exit, cause, together);
   const { unenforced = [] } = together;
-  // The cluster continues the reason of a lost attempt with its cause.
+  // The cluster appends the cause to the reason of a lost attempt, so no note may come between them.
   if (unenforced.length === 0 || end.outcome === 'lost') return end;
   const note = `its machine could not enforce its limits: ${unenforced.join(', ')}`;
   return { ...end, reason: end.reason === null ? note : `${end.reason}; ${note}` };
@@ -64,7 +64,7 @@ function explainFailure(exit: ProcessExit, used: CombinedUsage | null, outOfMemo
   return used === null ? `${what}; the machine may have been out of memory` : what;
 }
 
-/** Starts with the name by which programs recognize it. */
+/** Describes a kill for lack of memory. The text starts with `outOfMemory`, by which programs recognize it. */
 function describeOutOfMemory({ peakBytes, limitBytes, processes }: OutOfMemory): string {
   const peak = peakBytes === null ? 'an unknown amount' : inMiB(peakBytes);
   const others = processes === 'joined' ? ' with the commands that were started in it' : '';
@@ -78,7 +78,8 @@ function inMiB(bytes: number): string {
 }
 
 /**
- * The first process knows only the time of those for which it or its children have waited, so the larger value counts.
+ * Combines the usage of the first process with that of all processes. The first process knows only the time of those
+ * for which it or its children have waited, so the larger value counts.
  */
 function combineUsage(first: Usage | null, used: CombinedUsage | null): Usage | null {
   if (used === null) return first;

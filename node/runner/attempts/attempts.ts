@@ -29,7 +29,7 @@ export interface AttemptsDependencies extends StartDependencies {
   /** Called for every start and end, and again when the start of the same attempt is repeated. */
   readonly emit: (event: AttemptEvent) => void;
   readonly disk: Pick<DiskWatch, 'isLow' | 'fault' | 'explain'>;
-  /** Null where jobs have control groups. */
+  /** The watch that stands in for control groups, or null where jobs have them. */
   readonly memory: Pick<MemoryWatch, 'wake' | 'explain'> | null;
   /** Called when the first process of an attempt has ended, before its end is reported. */
   readonly onExit: (key: AttemptKey) => void;
@@ -96,7 +96,10 @@ export class Attempts {
     this.#hold({ state: 'running', key, layout, output, metaTimer, ...started });
   }
 
-  /** Called when the processes have ended. `startProcess` has made sure that an interrupted job has a cause. */
+  /**
+   * Records the end of an attempt whose processes have ended. `startProcess` has made sure that an interrupted job has
+   * a cause.
+   */
   #finish(attempt: LocalAttempt, assignment: Assignment, result: AttemptResult): void {
     const { startedAt, end } = decideEnd(result, attempt.layout);
     const isSilent = assignment.leavesNothing === true && !result.hasWritten && startedAt !== null;
@@ -120,7 +123,7 @@ export class Attempts {
     this.#hold({ state: 'ended', key, layout, ending });
   }
 
-  /** The end is committed, so only the log is still needed. */
+  /** Drops an attempt whose end is committed. Only its log is kept. */
   forget(key: AttemptKey, keepMs?: number): void {
     if (this.stateOf(key) !== 'ended') return;
     this.#held.delete(attemptName(key));
@@ -164,7 +167,10 @@ export class Attempts {
     }
   }
 
-  /** Adds the cause to a failure during a shortage of memory or disk space. Only then may `finish` be called later. */
+  /**
+   * Adds the cause to a failure during a shortage of memory or disk space. `finish` is called synchronously unless
+   * there is such a shortage.
+   */
   #explainShortage(key: AttemptKey, result: AttemptResult, finish: (result: AttemptResult) => void): void {
     const { process, together } = result;
     if (process.kind !== 'exited' || process.cause !== null || process.exit.exitCode === 0) return finish(result);
@@ -177,7 +183,10 @@ export class Attempts {
     else finishWith(found);
   }
 
-  /** Passes the folder on to the next attempt at once. @returns false if the attempt has to keep it */
+  /**
+   * Records the end of an attempt that has left nothing, and passes its folder on to the next attempt at once.
+   * @returns false if the attempt has to keep its folder
+   */
   #recordSilentEnd(attempt: LocalAttempt, startedAt: Timestamp, end: AttemptEnd): boolean {
     const { incarnation } = this.#options;
     const ending: Ending = {
@@ -229,7 +238,9 @@ export class Attempts {
     }
   }
 
-  /** Called several times per second. Limits the outputs, and ends attempts whose outputs have stopped growing. */
+  /**
+   * Limits the outputs, and ends attempts whose outputs have stopped growing. It is called several times per second.
+   */
   checkOutputs(): void {
     for (const { process, output } of this.running) {
       if (output.check() === 'busy') continue;
@@ -288,13 +299,16 @@ export class Attempts {
     return this.#held.get(attemptName(key))?.state ?? 'unknown';
   }
 
-  /** Whether the process of a held attempt was started and has ended. */
+  /** Returns whether the process of a held attempt was started and has ended. */
   hasRun(key: AttemptKey): boolean {
     const held = this.#held.get(attemptName(key));
     return held?.state === 'ended' && held.ending.startedAt !== null;
   }
 
-  /** How a further process is started in an attempt. @throws Rejection `wrongState`, `notSupported` */
+  /**
+   * Returns the means to start a further process in a running attempt.
+   * @throws Rejection `wrongState`, `notSupported`
+   */
   findEntrance(key: AttemptKey): Entrance {
     const running = this.#findRunning(key);
     // Processes that clients have started end with the first process, so no other may follow them.

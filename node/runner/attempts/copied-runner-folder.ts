@@ -10,8 +10,8 @@ import { readRunnerFile } from '../folders/runner-file.ts';
 import { isAlive } from '../processes/process-identity.ts';
 
 /**
- * A copy of a data folder on the machine of its original names the original's runner process, jobs and control groups.
- * This removes those names, so that the user of the copy neither takes over nor kills the processes.
+ * Removes the references to the original's runner process, jobs and control groups from a copied data folder. On the
+ * machine of the original, the user of the copy would otherwise take over or kill those processes.
  * @returns whether the folder is such a copy
  * @throws a system error
  */
@@ -23,12 +23,15 @@ export function disownCopiedRunner({ root, lockFile, attempts }: RunnerLayout): 
     const key = parseAttemptName(name);
     if (key !== null) rmSync(attemptLayout(attempts, key).meta, { force: true });
   }
-  // This file goes last, so that a start after a crash repeats the steps.
+  // The lock file is removed last, so that a start after a crash repeats the steps.
   rmSync(lockFile);
   return true;
 }
 
-/** A runner process has its folder as working directory, also after a rename. False if the system does not show that. */
+/**
+ * Returns whether the process is the runner process of another folder. A runner process has its folder as working
+ * directory, even after a rename.
+ */
 function worksElsewhere(pid: number, folder: string): boolean {
   try {
     const used = statSync(`/proc/${pid}/cwd`, { bigint: true });
@@ -36,6 +39,7 @@ function worksElsewhere(pid: number, folder: string): boolean {
     const isOther = used.dev !== own.dev || used.ino !== own.ino;
     return isOther && existsSync(runnerLayout(`/proc/${pid}/cwd`).lockFile);
   } catch {
+    // The system may not show the working directory, and then nothing proves that the folder is a copy.
     return false;
   }
 }

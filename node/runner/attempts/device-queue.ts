@@ -23,7 +23,7 @@ export interface DeviceQueueDependencies {
   readonly onHeldAndroidChange: () => void;
 }
 
-/** The job is queued again without using up a retry. */
+/** The cause with which a job is queued again without using up a retry. */
 const NO_DEVICE: EndCause = {
   outcome: 'lost',
   reason: 'this machine no longer had a free device for it',
@@ -49,7 +49,7 @@ export class DeviceQueue {
     this.#dependencies = dependencies;
   }
 
-  /** As in `OfferedIsolations`. */
+  /** The hardware ids of the Android devices that attempts hold. See `OfferedIsolations`. */
   get heldAndroid(): readonly string[] {
     return this.#holders.flatMap(({ devices }) => devices.filter(({ kind }) => kind === ANDROID_KIND)).map(hardwareOf);
   }
@@ -61,14 +61,14 @@ export class DeviceQueue {
     this.advance();
   }
 
-  /** To be called when an attempt has ended. */
+  /** Starts the waiting attempts whose devices are free. It must be called when an attempt has ended. */
   advance(): void {
     for (const [name, assignment] of this.#waiting) {
       const { job, attempt, isolation = 'process', devices: requests = [] } = assignment;
       const devices = this.#choose(requests);
       if (devices === null && requests.some(mayNeverBeMet)) this.stop({ job, attempt }, NO_DEVICE);
       if (devices === null) continue;
-      // The cluster may have placed the job before it knew.
+      // The cluster may have placed the job before it learned that the device is exposed.
       if (isolation !== 'process' && devices.some(({ exposure }) => exposure !== undefined)) {
         this.stop({ job, attempt }, { ...NO_DEVICE, reason: DEVICES_WITHHELD });
         continue;
@@ -90,7 +90,7 @@ export class DeviceQueue {
     for (const { job, attempt } of this.#waiting.values()) this.stop({ job, attempt }, cause);
   }
 
-  /** A node that has connected repeats the starts that it still wants. */
+  /** Drops all waiting attempts. A node that has connected repeats the starts that it still wants. */
   dropWaiting(): void {
     this.#waiting.clear();
   }
@@ -107,7 +107,10 @@ export class DeviceQueue {
     if (this.heldAndroid.length !== before) this.#dependencies.onHeldAndroidChange();
   }
 
-  /** All requested devices or none, so that two attempts never wait for each other. */
+  /**
+   * Chooses all requested devices, or returns null. Taking all or none ensures that two attempts never wait for each
+   * other.
+   */
   #choose(requests: readonly DeviceRequest[]): readonly Device[] | null {
     this.releaseEnded();
     const held = this.#holders.flatMap(({ devices }) => devices);
@@ -116,7 +119,10 @@ export class DeviceQueue {
   }
 }
 
-/** A container sees only its own GPUs, so the machine's numbers for them would be wrong in it. */
+/**
+ * Returns the assignment with its devices and their variables. A container gets no variables for GPUs: it sees only its
+ * own, so the machine's numbers for them would be wrong.
+ */
 function withDevices(assignment: Assignment, devices: readonly Device[]): Assignment {
   const { spec, isolation } = assignment;
   const gpus = devices.flatMap(({ cdi }) => cdi ?? []);
@@ -153,7 +159,10 @@ function findAssigned(assigned: readonly AssignedDevice[], among: readonly Devic
   return found;
 }
 
-/** A node may have been restarted with other devices than those that the cluster has assigned. */
+/**
+ * Returns whether waiting for a request may be futile. Transient devices may never return, and a node may have been
+ * restarted with other devices than those that the cluster has assigned.
+ */
 function mayNeverBeMet({ transient, assigned, among }: DeviceRequest): boolean {
   return transient === true || (assigned !== undefined && findAssigned(assigned, among) === null);
 }

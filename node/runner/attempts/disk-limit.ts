@@ -4,17 +4,25 @@ import type { ResourceUser } from './resource-users.ts';
 
 /** A measurement ends after this time, with what it has found. */
 const MEASURE_MS = 30_000;
-/** Others may free as much of the file system as jobs fill, so the folders are also measured this often. */
+/**
+ * The interval of regular measurements. They are needed because others may free as much of the file system as jobs
+ * fill.
+ */
 const INTERVAL_MS = 5_000;
-/** Those measurements take at most this part of the time. */
+/** The largest fraction of the time that regular measurements may take. */
 const TIME_PART = 0.02;
 /** The times of files lag by up to one tick of the kernel. */
 const FILE_CLOCK_MS = 20;
+/** The unit of `Stats.blocks`. */
+const BLOCK_BYTES = 512;
 
 export interface DiskLimitDependencies {
-  /** Of the file system that holds a folder. @throws a system error */
+  /**
+   * Returns the free and total space of the file system that holds a folder.
+   * @throws a system error
+   */
   readonly room: (folder: string) => Room;
-  /** As the function `diskUsage`. */
+  /** Returns the number of bytes that a folder uses. See `diskUsage`. */
   readonly usage: (folder: string, deadline: number) => Promise<number>;
 }
 
@@ -26,14 +34,14 @@ export interface DiskLimitOptions {
 }
 
 /**
- * The room below a limit that the file system does not show, such as the ephemeral storage of a Pod. Reading all folders
- * is slow, so between two measurements it assumes that all space which the file system loses was used here.
+ * The room below a limit that the file system does not show, such as the ephemeral storage of a Pod. Reading all
+ * folders is slow, so between two measurements it assumes that all space which the file system loses was used here.
  */
 export class DiskLimit {
   readonly #dependencies: DiskLimitDependencies;
   readonly #options: DiskLimitOptions;
   readonly #scratch: readonly string[];
-  /** What came with the image. */
+  /** The number of bytes in the scratch folders that came with the image. */
   #scratchAtStart = Infinity;
   #used = 0;
   #lostSince = 0;
@@ -49,12 +57,14 @@ export class DiskLimit {
     this.#scratch = scratch.filter((one) => !`${dataDir}/`.startsWith(`${one}/`) && sizeOf(one) === sizeOf(dataDir));
   }
 
-  /** As last measured. */
+  /** The room below the limit at the last measurement. */
   get room(): Room {
     return { free: this.#options.bytes - this.#used, total: this.#options.bytes };
   }
 
-  /** Called several times per second. Measures if that is due, or if less than the margin may be left. */
+  /**
+   * Measures the folders if that is due, or if less than the margin may be left. It is called several times per second.
+   */
   async follow(marginBytes: number): Promise<void> {
     const { room, usage } = this.#dependencies;
     const { dataDir } = this.#options;
@@ -73,15 +83,17 @@ export class DiskLimit {
   }
 
   /**
-   * The files in the other folders that are newer than a job and that it is writing. Isolated jobs have none, so that no
-   * job can make this process remove what it could not remove itself.
+   * Finds the files in the scratch folders that a job is writing and that are newer than the job. It finds none for an
+   * isolated job, so that no job can make this process remove what the job could not remove itself.
    */
   filesOutside(user: ResourceUser): { readonly bytes: number; remove(): void } {
     const since = Date.now() - (performance.now() - user.startedAt);
     const written = new Set(user.isPlain ? user.pids().flatMap(writtenFiles) : []);
     const files = [...written].flatMap((path) => {
       const stats = this.#scratch.some((one) => path.startsWith(`${one}/`)) ? orNull(() => lstatSync(path)) : null;
-      return stats?.isFile() && stats.birthtimeMs >= since - FILE_CLOCK_MS ? [{ path, bytes: stats.blocks * 512 }] : [];
+      if (!stats?.isFile()) return [];
+      const isNewerThanJob = stats.birthtimeMs >= since - FILE_CLOCK_MS;
+      return isNewerThanJob ? [{ path, bytes: stats.blocks * BLOCK_BYTES }] : [];
     });
     return {
       bytes: files.reduce((sum, { bytes }) => sum + bytes, 0),
@@ -90,7 +102,10 @@ export class DiskLimit {
   }
 }
 
-/** The mode of a link in this folder shows how the file was opened. */
+/**
+ * Returns the paths that a process has open for writing. The mode of a link in /proc/PID/fd shows how the file was
+ * opened.
+ */
 function writtenFiles(pid: number): readonly string[] {
   const links = (orNull(() => readdirSync(`/proc/${pid}/fd`)) ?? []).map((fd) => `/proc/${pid}/fd/${fd}`);
   return links.flatMap(
@@ -98,11 +113,12 @@ function writtenFiles(pid: number): readonly string[] {
   );
 }
 
-/** Processes and files may vanish at any time. */
+/** Returns the result of the call, or null if it throws. */
 function orNull<Value>(call: () => Value): Value | null {
   try {
     return call();
   } catch {
+    // Processes and files may vanish at any time.
     return null;
   }
 }

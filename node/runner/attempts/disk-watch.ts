@@ -4,13 +4,22 @@ import type { DiskLimit } from './disk-limit.ts';
 import type { EndCause } from './job-process.ts';
 import { inMiB, mostAboveRequest, type ResourceUser, totalOf, type Use } from './resource-users.ts';
 
-/** The largest folders need not be read completely: what was found by then is enough to compare them. */
+/**
+ * The time limit of a measurement. What was found by then is enough to compare the folders, even if the largest were
+ * not read completely.
+ */
 const MEASURE_MS = 2_000;
-/** Removing large files takes time, during which no other job is ended. A shortage explains failures for as long. */
+/**
+ * The pause after a kill, during which large files are removed and no other job is ended. A shortage also explains
+ * failures for this long.
+ */
 const PAUSE_MS = 2_000;
-/** The options are in bytes. They apply to inodes as if each had this size. */
+/** The size that an inode counts as, so that the options, which are in bytes, also apply to inodes. */
 const INODE_BYTES = 64 * 1024;
-/** Nothing stops a job at a limit, so it needs a wider margin than a file system. */
+/**
+ * The fraction of a `DiskLimit` that is kept free. No write fails at such a limit, so it needs a wider margin than a
+ * file system.
+ */
 const LIMIT_MARGIN_PART = 1 / 8;
 const READ_ONLY = 'the disk of this machine is read-only';
 const AFFECTED: EndCause = { outcome: 'lost', reason: 'it failed while the disk of this machine was nearly full' };
@@ -18,7 +27,10 @@ const AFFECTED: EndCause = { outcome: 'lost', reason: 'it failed while the disk 
 export interface DiskWatchOptions {
   /** Jobs are ended while less than this is free. */
   readonly low: DiskShare;
-  /** A machine that would have less without its jobs is at fault for a shortage, and takes no jobs until it has this. */
+  /**
+   * The space that must be free without the jobs. A machine with less is at fault for a shortage, and accepts no jobs
+   * until it has this much.
+   */
   readonly needed: DiskShare;
   /** A job that exceeds its request by less is not ended, because that would free too little. */
   readonly excessBytes: number;
@@ -33,11 +45,11 @@ export interface DiskWatchDependencies {
   readonly users: () => readonly ResourceUser[];
   /** The folders of attempts that have ended, whose outputs may not be stored yet. */
   readonly endedFolders: () => readonly string[];
-  /** As the function `diskUsage`. */
+  /** Returns the number of bytes or inodes that a folder uses. See `diskUsage`. */
   readonly usage: (folder: string, deadline: number, unit: DiskUnit) => Promise<number>;
 }
 
-/** Something that can run out, in bytes. */
+/** A resource of the disk that can run out. All amounts are in bytes. */
 interface Space extends Record<'free' | 'low' | 'needed', number> {
   readonly kind: DiskUnit | 'limit';
 }
@@ -49,7 +61,7 @@ interface Space extends Record<'free' | 'low' | 'needed', number> {
 export class DiskWatch {
   readonly #dependencies: DiskWatchDependencies;
   readonly #options: DiskWatchOptions;
-  /** A job may exit by itself just before it is killed. */
+  /** The cause for each job that was blamed. It is kept because a job may exit by itself just before it is killed. */
   readonly #blamed = new WeakMap<ResourceUser, EndCause>();
   #isLooking = false;
   #pausedUntil = 0;
@@ -67,7 +79,7 @@ export class DiskWatch {
     return this.#shortage() !== undefined;
   }
 
-  /** Why this machine must not start a job, or null. It costs nothing on a healthy one. */
+  /** Returns why this machine must not start a job, or null. On a healthy machine it makes no system call. */
   fault(): string | null {
     if (this.#lacking === null) return null;
     const space = this.#spaces().find(({ kind, free, needed }) => kind === this.#lacking && free < needed);
@@ -75,7 +87,10 @@ export class DiskWatch {
     return space === undefined ? null : describeFault(space);
   }
 
-  /** Called several times per second. Resolves when the jobs were compared, if the disk is nearly full. */
+  /**
+   * Checks the disk, and is called several times per second. If the disk is nearly full, it resolves once the jobs have
+   * been compared.
+   */
   async look(): Promise<void> {
     if (this.#isLooking) return;
     this.#isLooking = true;
@@ -91,7 +106,7 @@ export class DiskWatch {
     }
   }
 
-  /** The cause of an attempt that has failed by itself just now; null if the disk is in order. */
+  /** Returns the cause of an attempt that has just failed by itself, or null if the disk is not to blame. */
   explain(user: ResourceUser): Promise<EndCause> | EndCause | null {
     if (this.#dependencies.isReadOnly()) return { outcome: 'lost', reason: READ_ONLY, causedBy: 'machine' };
     const space = this.#shortage();
@@ -140,7 +155,8 @@ export class DiskWatch {
     const worst = mostAboveRequest(uses, this.#options.excessBytes);
     const withoutJobs = ended.reduce((sum, bytes) => sum + bytes, space.free + totalOf(uses));
     if (withoutJobs >= space.needed) return { worst, fault: null };
-    // The jobs may have more than was counted. Once the worst has gone, the next look shows whether the machine is at fault.
+    // The jobs may use more than was counted. Once the worst has gone, the next check shows whether the machine is at
+    // fault.
     if (worst !== null && performance.now() >= deadline) return { worst, fault: AFFECTED };
     this.#lacking = space.kind;
     const reason = this.fault();
@@ -158,7 +174,7 @@ export class DiskWatch {
 
   #shortage(): Space | undefined {
     const space = this.#spaces().find(({ free, low }) => free < low);
-    // No write fails because of a limit.
+    // A `DiskLimit` makes no write fail, so it cannot explain the failure of a job.
     if (space !== undefined && space.kind !== 'limit') this.#lowAt = performance.now();
     return space;
   }

@@ -30,22 +30,23 @@ export type ProcessResult =
     }
   /** The system could not start the program. */
   | { readonly kind: 'failed'; readonly code: string }
-  /** This machine could not make the place where it starts, such as its control group. */
+  /** This machine could not prepare what the process starts in, such as its control group. */
   | { readonly kind: 'unable'; readonly code: string };
 
+/** The first process of a running attempt, through which all its processes are ended. */
 export interface JobProcess {
-  /** Null when the process could not be started; the result has the reason. */
+  /** The pid, or null if the process could not be started. The result then has the reason. */
   readonly pid: number | null;
   readonly startedAt: Timestamp;
-  /** Whether its first process has ended; others may still write its output. */
+  /** Returns whether the first process has ended. Others may still write the job's output. */
   hasExited(): boolean;
-  /** Why the runner has begun to end it, or null. A stop of the runner replaces other causes. */
+  /** Returns why the runner has begun to end the job, or null. A stop of the runner replaces other causes. */
   ending(): EndCause | null;
-  /** Copies what is still in its pipes to the output files. */
+  /** Copies what is still in the job's pipes to the output files. */
   copyOutput(): void;
   /**
-   * Sends TERM to all its processes, and KILL after the grace period. The first cause is kept; later calls can only
-   * shorten the grace period.
+   * Sends TERM to all processes of the job, and KILL after the grace period. The first cause is kept, and later calls
+   * can only shorten the grace period.
    */
   end(cause: EndCause, graceMs: number): void;
 }
@@ -69,14 +70,15 @@ interface ProcessDependencies {
 /** setTimeout fires immediately for longer delays. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 /**
- * How often a job is checked whose first process has ended before the others: often in the beginning, since most of them
- * are ending as well.
+ * The interval between checks of a job whose first process has ended before the others. It is short at first, since
+ * most of the others are ending as well.
  */
 const REST_CHECK_MS = { first: 1, most: 20 };
 
 /**
- * A job lasts until its first process has ended and no other can write its output: one that filters the output may be
- * the last. If the runner ends the job, all its processes get the grace period. What is left is killed.
+ * Starts the first process of a job, and calls `done` when the job has ended. A job lasts until its first process has
+ * ended and no other can write its output, since a process that filters the output may be the last. If the runner ends
+ * the job, all its processes get the grace period, and the remaining ones are then killed.
  *
  * The result of an interrupted job always has a cause, whatever its exit code. A machine that shuts down may signal the
  * job before the runner, so `holdExit` delays each exit, and a stop of the runner during that time still counts.
@@ -93,7 +95,7 @@ export function startProcess(
   let isEnding = false;
   let ending: EndCause | null = null;
   let over = false;
-  /** That of the first process. */
+  /** The exit of the first process. */
   let exit: ProcessExit | null = null;
   let timeout: NodeJS.Timeout | null = null;
   let timeoutAt = Infinity;
@@ -113,7 +115,7 @@ export function startProcess(
     failed: (code) => finish({ kind: 'failed', code }),
     exited(first) {
       exit = first;
-      // After a stall of this process, the exit can come before the timer. When it happened is not known.
+      // After a stall of this process, the exit can be reported before the timer fires. Its real time is unknown.
       if (!isEnding && performance.now() > timeoutAt) cause = timedOut();
       isHeld = !isEnding;
       onExit();

@@ -7,12 +7,12 @@ import type { EndCause } from './job-process.ts';
 import { inMiB, mostAboveRequest, type ResourceUser, totalOf, type Use } from './resource-users.ts';
 
 const MIB = 1024 * 1024;
-/** A job is ended when the container has less than this left, or less than the part of its limit. */
+/** A job is ended when the container has less memory left than the smaller of `bytes` and `part` of its limit. */
 const MARGIN = { bytes: 192 * MIB, part: 1 / 6 };
 /** The container is read again before jobs that allocate this fast could reach the margin. */
 const BYTES_PER_MS = 8 * MIB;
 const LOOK_MS = { least: 10, most: 250 };
-/** Measuring all processes takes at most this part of the time, unless a nearly full container grows. */
+/** The largest fraction of the time that measuring all processes may take, unless a nearly full container grows. */
 const TIME_PART = 0.02;
 /** A job that exceeds its request by less is not ended, because that would free too little. */
 const EXCESS_BYTES = 16 * MIB;
@@ -23,7 +23,7 @@ const AFFECTED: EndCause = { outcome: 'lost', reason: 'its machine had no memory
 export interface MemoryWatchDependencies {
   readonly logger: Logger;
   readonly files: Pick<GroupFiles, 'read'>;
-  /** Null if no limit is visible. */
+  /** The memory that all jobs share with this process, or null if no limit is visible. */
   readonly container: SharedMemory | null;
   readonly users: () => readonly ResourceUser[];
   readonly killProcess: (pid: number) => void;
@@ -34,9 +34,10 @@ interface MemoryUse extends Use {
 }
 
 /**
- * Stands in for control groups, where jobs share one limit with each other and with this process. At that limit the
- * kernel kills the largest process or, in Kubernetes, all of them. So a job is ended before: one that is above its own
- * limit when the jobs near what the machine offers, and the one most above its request when the container is nearly full.
+ * Stands in for control groups where jobs share one memory limit with each other and with this process. At that limit
+ * the kernel kills the largest process or, in Kubernetes, all of them. So the watch ends a job earlier. When the jobs
+ * approach what the machine offers, it ends those that exceed their own limits. When the container is nearly full, it
+ * ends the job that exceeds its request by the most.
  */
 export class MemoryWatch {
   readonly #dependencies: MemoryWatchDependencies;
@@ -62,12 +63,12 @@ export class MemoryWatch {
     this.#timer = setTimeout(() => this.#look(), this.#lookMs).unref();
   }
 
-  /** The cause of an attempt that has failed by itself just now; null unless the kernel has killed a process. */
+  /** Returns the cause of an attempt that has just failed by itself, or null unless the kernel has killed a process. */
   explain({ startedAt }: ResourceUser): EndCause | null {
     this.#countKills();
     const since = Math.max(startedAt, performance.now() - AFTERMATH_MS);
     if (this.#kernelKills.at < since) return null;
-    // The kernel does not say whose process it was.
+    // The kernel does not say which job the killed process belonged to.
     return this.#dependencies.users().length === 1 && this.#lastKill.at < since
       ? { outcome: 'failed', reason: 'outOfMemory: the machine had no memory left' }
       : AFFECTED;
@@ -149,7 +150,7 @@ export class MemoryWatch {
 
   #kill({ user, pids, used, requested }: MemoryUse, cause: EndCause): void {
     const { container, killProcess, logger } = this.#dependencies;
-    // There is no time to search for them again.
+    // The known processes are killed at once, because there is no time to search for them again.
     for (const pid of pids) killProcess(pid);
     this.#lastKill = { at: performance.now(), usedBytes: container?.usedBytes() ?? 0 };
     this.#killed.add(user);

@@ -46,7 +46,7 @@ export function recover(
     const layout = attemptLayout(folder, key);
     const ending = readOutcome(layout);
     if (ending !== null) unconfirmed.push({ ...key, ending, bytes: outputBytes(layout) });
-    else kept.push(settle(dependencies, layout, name));
+    else kept.push(keepWithoutOutcome(dependencies, layout, name));
   }
   kept.sort((a, b) => a.endedAt - b.endedAt);
   for (const attempt of kept) dependencies.retention.keep(attempt);
@@ -57,7 +57,7 @@ export function recover(
  * Handles an attempt without a valid outcome: it was confirmed, or it was interrupted and counts as lost because the
  * runner's incarnation has changed.
  */
-function settle({ remover }: RecoverDependencies, layout: AttemptLayout, name: string): KeptAttempt {
+function keepWithoutOutcome({ remover }: RecoverDependencies, layout: AttemptLayout, name: string): KeptAttempt {
   if (!existsSync(layout.forgotten)) {
     markForgotten(layout);
     for (const path of [layout.work, layout.outputs, layout.tmp, layout.container, layout.overlay])
@@ -69,7 +69,7 @@ function settle({ remover }: RecoverDependencies, layout: AttemptLayout, name: s
 
 interface RemoveInterruptedDependencies {
   readonly logger: Logger;
-  /** Removes a folder if it exists, also one of the users of an image. */
+  /** Removes a folder if it exists, even if it belongs to the users of an image. */
   readonly remove: (folder: string) => Promise<void>;
 }
 

@@ -13,20 +13,20 @@ export interface ResourceUser {
   /** Whether its processes have the user of this process, and see the same files. */
   readonly isPlain: boolean;
   requested(): Resources;
-  /** None where it has a control group. */
+  /** Returns the attempt's processes, or none if it has a control group. */
   pids(): readonly number[];
-  /** Ends it without a grace period. */
+  /** Ends the attempt without a grace period. */
   kill(cause: EndCause): void;
 }
 
-/** In bytes. */
+/** The number of bytes of disk or memory that an attempt uses, and the number that it has requested. */
 export interface Use {
   readonly user: ResourceUser;
   readonly used: number;
   readonly requested: number;
 }
 
-/** Null if none exceeds its request by this much. */
+/** Returns the use that exceeds its request by the most, or null if none exceeds it by at least `excessBytes`. */
 export function mostAboveRequest<Found extends Use>(uses: readonly Found[], excessBytes: number): Found | null {
   const excess = ({ used, requested }: Use): number => used - requested;
   const [worst] = uses.toSorted((a, b) => excess(b) - excess(a));

@@ -32,29 +32,30 @@ export interface StartOptions extends Pick<JobProcessLimits, 'signalOrder'> {
   readonly graceMs: number;
   /** How long processes of a job may write output after its first process has ended. */
   readonly openOutputMs: number;
-  /** As in `RunnerLayout`. */
+  /** The folder with the records of Android devices. See `RunnerLayout`. */
   readonly deviceRecords: string;
 }
 
+/** What is known about an attempt when its processes have ended, from which `decideEnd` derives the outcome. */
 export interface AttemptResult {
   readonly process: ProcessResult;
   readonly command: string;
-  /** Why the job's program could not be started, or null. An end if that is not the job's fault. */
+  /** Why the job's program could not be started, or null. It is an `AttemptEnd` if the job is not at fault. */
   readonly failure: string | AttemptEnd | null;
   readonly together: ProcessesReport;
-  /** Whether anything came through its pipes. */
+  /** Whether the job has written anything to its pipes. */
   readonly hasWritten: boolean;
   /** Why an output is incomplete, or null. */
   readonly lostOutput: string | null;
-  /** As in `Preparation`. */
+  /** The notes that are added to the reason of the end. See `Preparation`. */
   readonly notes: readonly string[];
 }
 
 export interface Started {
   readonly kind: 'started';
-  /** If its pid is null, `ended` may have been called already. */
+  /** The first process. If its pid is null, `ended` may have been called already. */
   readonly process: JobProcess;
-  /** Null when its isolation offers none. */
+  /** The means to start further processes in the attempt, or null if its isolation does not allow that. */
   readonly entrance: Entrance | null;
   readonly user: ResourceUser;
 }
@@ -69,7 +70,7 @@ interface Acquired {
   readonly layout: AttemptLayout;
   readonly isolation: ReadyPreparation;
   readonly allProcesses: JobProcesses;
-  /** Without those that only serve the job. */
+  /** The job's own processes, without those that only serve it. */
   readonly processes: JobProcesses;
   readonly output: JobOutput;
 }
@@ -210,7 +211,10 @@ function hasFailed(result: ProcessResult): boolean {
   return result.cause === null ? result.exit.exitCode !== 0 : ['failed', 'timedOut'].includes(result.cause.outcome);
 }
 
-/** An exception at the end of an attempt would end this process, and with it all other jobs. */
+/**
+ * Runs a step, and logs its error. An exception at the end of an attempt would end this process, and with it all other
+ * jobs.
+ */
 function tryCleanUp<Result>(
   { logger }: StartDependencies,
   { job, attempt }: Assignment,
@@ -258,8 +262,8 @@ function createResourceUser(acquired: Acquired, process: JobProcess, startedAt: 
 }
 
 /**
- * How the job's program ended, from what its monitor reports. A program that ends by itself with the code of a signal, as
- * shells do after one has ended their last command, looks the same.
+ * Derives how the job's program ended from the exit code of its monitor. A program that exits with the code of a signal
+ * looks like one that the signal has killed. Shells do that after a signal has ended their last command.
  */
 function translateMonitorExit(result: ProcessResult): ProcessResult {
   if (result.kind !== 'exited') return result;

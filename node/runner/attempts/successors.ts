@@ -3,7 +3,10 @@ import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-la
 import type { Assignment } from '../protocol/ports.ts';
 
 export interface SuccessorsDependencies {
-  /** Whether the attempt's process was started and has ended. An attempt that never started has no capacity to pass on. */
+  /**
+   * Returns whether the attempt's process was started and has ended. An attempt that never started has no capacity to
+   * pass on.
+   */
   readonly hasRun: (key: AttemptKey) => boolean;
   readonly start: (assignment: Assignment) => void;
   /** Notifies the node that the attempt no longer waits here. */
@@ -11,28 +14,28 @@ export interface SuccessorsDependencies {
 }
 
 export interface SuccessorsOptions {
-  /** As in `RunnerOptions`. */
+  /** How long a successor may wait and still start without the node. See `RunnerOptions`. */
   readonly successorWaitMs: number;
 }
 
 interface Waiting {
   readonly assignment: Assignment;
-  /** By the wall clock, which includes the time that the machine sleeps. */
+  /** The start of the wait by the wall clock, which includes the time that the machine sleeps. */
   readonly since: Timestamp;
 }
 
 /**
- * Attempts that wait for the capacity of another one. They start without a message from the node, so that no processor
- * is idle between two short jobs. One that has waited for long is left to the node: if that is dead or stands still, the
- * job may have been cancelled or started elsewhere. If the node starts all successors, 26 % fewer `true` jobs run per
- * second.
+ * Holds the attempts that wait for the capacity of another one. They start without a message from the node, so that no
+ * processor is idle between two short jobs. An attempt that has waited for long is left to the node: if the node is
+ * dead or stalled, the job may have been cancelled or started elsewhere. If the node starts all successors, 26 % fewer
+ * `true` jobs run per second.
  */
 export class Successors {
   readonly #dependencies: SuccessorsDependencies;
   readonly #options: SuccessorsOptions;
-  /** By the names of their predecessors. */
+  /** The waiting attempts, by the names of their predecessors. */
   readonly #waiting = new Map<string, Waiting>();
-  /** From the name of each waiting attempt to that of its predecessor. */
+  /** The name of each waiting attempt's predecessor, by the attempt's own name. */
   readonly #predecessors = new Map<string, string>();
 
   constructor(dependencies: SuccessorsDependencies, options: SuccessorsOptions) {
@@ -44,7 +47,10 @@ export class Successors {
     return [...this.#waiting.values()].map(({ assignment }) => keyOf(assignment));
   }
 
-  /** An attempt that waited for the same predecessor is dropped; the node starts or withdraws it later. */
+  /**
+   * Starts the attempt once its predecessor has run. Another attempt that waited for the same predecessor is dropped,
+   * and the node starts or withdraws it later.
+   */
   add(assignment: Assignment, predecessor: AttemptKey): void {
     this.remove(assignment);
     if (this.#dependencies.hasRun(predecessor)) return this.#dependencies.start(assignment);
@@ -68,7 +74,7 @@ export class Successors {
     this.#predecessors.clear();
   }
 
-  /** To be called when an attempt has ended. */
+  /** Starts or withdraws the successor of an attempt. It must be called when an attempt has ended. */
   advance(ended: AttemptKey): void {
     const next = this.#waiting.get(attemptName(ended));
     if (next === undefined || !this.#dependencies.hasRun(ended)) return;
@@ -78,7 +84,7 @@ export class Successors {
     else this.#dependencies.withdrawn(keyOf(assignment));
   }
 
-  /** The number of all waiting attempts; 0 unless at least two of them follow this one. */
+  /** Returns the number of all waiting attempts if a chain of at least two follows this attempt, and otherwise 0. */
   reserveAfter(key: AttemptKey): number {
     const next = this.#waiting.get(attemptName(key));
     return next !== undefined && this.#waiting.has(attemptName(next.assignment)) ? this.#waiting.size : 0;

@@ -9,7 +9,7 @@ import type { TryEnclosure } from '../launch/enclosure.ts';
 import type { Assignment } from '../protocol/ports.ts';
 import { type AttemptResult, startAttempt, type StartDependencies } from './start-attempt.ts';
 
-/** Long enough for a machine that is starting and has much else to do. */
+/** The time limit of a trial, which is long enough for a machine that is starting and has much else to do. */
 const TRIAL_MS = 90_000;
 const JOB = '00000000-0000-7000-8000-000000000000' as JobId;
 /** A trial has no devices. */
@@ -20,8 +20,8 @@ export interface TrialDependencies extends Omit<StartDependencies, 'enclosures'>
 }
 
 /**
- * Tries an isolation with the code that starts jobs: a trial has the folders, the control group and the pipes of an
- * attempt.
+ * Creates the function that tries an isolation with the code that starts jobs. A trial has the folders, the control
+ * group and the pipes of an attempt.
  * @param root the folder of the runner process
  */
 export function createTryEnclosure(dependencies: TrialDependencies, root: string): TryEnclosure {

@@ -1,12 +1,18 @@
 import { uptime } from 'node:os';
 import type { ToRunner } from '../protocol/messages.ts';
 
-/** On Linux this clock includes the time that the machine sleeps. It never jumps with the wall clock. */
+/**
+ * Returns the time of a clock that never jumps with the wall clock. On Linux it includes the time that the machine
+ * sleeps.
+ */
 export function bootClockMs(): number {
   return process.platform === 'linux' ? uptime() * 1000 : performance.now();
 }
 
-/** What the node sends to renew the lease. Only on Linux the runner process has the same clock. */
+/**
+ * Returns the message with which the node renews the lease. It has an absolute time only on Linux, where both processes
+ * have the same clock.
+ */
 export function renewal(ms: number | null): Extract<ToRunner, { kind: 'renew' }> {
   const isShared = ms !== null && process.platform === 'linux';
   return { kind: 'renew', ms, ...(isShared && { until: bootClockMs() + ms }) };
@@ -14,7 +20,10 @@ export function renewal(ms: number | null): Extract<ToRunner, { kind: 'renew' }>
 
 /** Limits how long jobs may run without contact to the node. */
 export interface Lease {
-  /** @param until when it ends at the latest, by the clock of the machine: the renewal may have waited */
+  /**
+   * Lets the lease last for `ms` from now, or for ever if that is null.
+   * @param until the latest end by the clock of the machine, since the renewal may have been delayed
+   */
   renew(ms: number | null, until?: number): void;
   isExpired(): boolean;
 }
@@ -32,8 +41,8 @@ export function createLease({ clockMs }: { readonly clockMs: () => number }): Le
 }
 
 /**
- * Called from a timer. After this process stood still, renewals that arrived in time are still to be read, which happens
- * before `then` would be called.
+ * Calls `then` if the lease is still expired after pending input has been read. It is called from a timer, and after a
+ * stall of this process, renewals that arrived in time may not have been read yet.
  */
 export function ifExpired(lease: Pick<Lease, 'isExpired'>, then: () => void): void {
   if (!lease.isExpired()) return;

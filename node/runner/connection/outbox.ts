@@ -2,10 +2,13 @@ import { encodeFrame } from '../protocol/frames.ts';
 import { attemptName } from '../../platform/attempts/attempt-layout.ts';
 import type { AttemptEvent, FromRunner } from '../protocol/messages.ts';
 
+/** Combines the messages to the node into fewer writes. */
 export interface Outbox {
   /**
-   * @param reserve for an end: the number of attempts that wait in this process. The node supplies further ones when it
-   * learns of ends, so these are collected until they are as many. Default: 0, the message is sent at once.
+   * Sends a message to the node.
+   * @param reserve for an end, the number of attempts that wait in this process. The node supplies further attempts
+   * when it learns of ends, so ends are collected until there are this many. With the default of 0, the message is sent
+   * at once.
    */
   send(message: FromRunner, reserve?: number): void;
 }

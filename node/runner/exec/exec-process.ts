@@ -19,14 +19,14 @@ const TERMINATED = { exitCode: null, signal: 'SIGTERM' } as const;
 
 export interface ExecProcessDependencies extends HoldOptions {
   readonly launcher: Launcher;
-  /** Those of the attempt, which the process joins. */
+  /** The processes of the attempt, which the new process joins. */
   readonly processes: Pick<JobProcesses, 'join'>;
   readonly streams: ProcessStreams;
   /** The connection of the client, which is paused while the process does not read its input. */
   readonly client: Duplex;
-  /** Called once the process has started. Null: only its client gets its output. */
+  /** Opens the job's log once the process has started. If it is null, only the client gets the output. */
   readonly joinLog: (() => JoinedOutput) | null;
-  /** Why the runner has begun to end the job, or null. */
+  /** Returns why the runner has begun to end the job, or null. */
   readonly jobEnding: () => Pick<AttemptEnd, 'causedBy'> | null;
   /** The time between HUP and KILL when the client is gone. */
   readonly graceMs: number;
@@ -36,7 +36,7 @@ export interface ExecProcessDependencies extends HoldOptions {
 
 export type ExecStart =
   | { readonly kind: 'started'; readonly process: ExecProcess }
-  /** The system error code. The streams are closed, and `done` is not called. */
+  /** The start has failed with a system error code. The streams are closed, and `done` is not called. */
   | { readonly kind: 'failed'; readonly code: string };
 
 /** Starts a process whose streams are those of a client. */
@@ -62,8 +62,8 @@ export function startExec(dependencies: ExecProcessDependencies, request: Enteri
 }
 
 /**
- * A process in a running attempt that a client uses. It ends with its client and with the attempt, and all processes of
- * its session end with it.
+ * A process that a client has started in a running attempt. It ends with its client and with the attempt, and all
+ * processes of its session end with it.
  */
 export class ExecProcess {
   readonly #dependencies: ExecProcessDependencies;
@@ -119,7 +119,7 @@ export class ExecProcess {
     }
   }
 
-  /** The client has closed its connection, or it broke. */
+  /** Hangs up the process, because the client's connection was closed or has broken. */
   clientGone(): void {
     if (this.#isOver || this.#endCause !== null) return;
     this.#endCause = 'clientGone';
@@ -127,10 +127,10 @@ export class ExecProcess {
     // A stopped process handles HUP only after it continues.
     this.#signal('SIGCONT');
     this.#dependencies.streams.close();
-    this.#check(this.#dependencies.graceMs);
+    this.#endSessionLater(this.#dependencies.graceMs);
   }
 
-  /** The attempt has ended, and its folder is removed soon. */
+  /** Kills the process, because the attempt has ended and its folder will soon be removed. */
   jobEnded(): void {
     if (this.#isOver) return;
     // A command that is complete may itself have made the job end.
@@ -141,14 +141,17 @@ export class ExecProcess {
   exited(exit: ProcessExit): void {
     this.#exit = exit;
     if (this.#dependencies.jobEnding() !== null) this.#endCause ??= 'jobEnded';
-    // It has exited before the KILL of `jobEnded` arrived.
+    // The process may have exited by itself before the KILL of `jobEnded` arrived.
     else if (this.#endCause === 'jobEnded' && exit.exitCode === 0) this.#endCause = null;
     if (this.#endCause === null) this.#hold(exit);
     this.#finishIfOver();
-    if (!this.#isOver && this.#endCause !== 'clientGone') this.#check(EXEC_LIMITS.openOutputMs);
+    if (!this.#isOver && this.#endCause !== 'clientGone') this.#endSessionLater(EXEC_LIMITS.openOutputMs);
   }
 
-  /** The exit may be the answer to a TERM that also ends the job, and then says nothing about the command's work. */
+  /**
+   * Delays the report of an exit. The exit may be the answer to a TERM that also ends the job, and then says nothing
+   * about the command's work.
+   */
   #hold(exit: ProcessExit): void {
     this.#isExitHeld = true;
     holdExit(exit, performance.now() - this.#startedAt, this.#dependencies, () => {
@@ -172,7 +175,10 @@ export class ExecProcess {
     if (client.writable && !client.write(encodeFrame(message))) this.#isClientSlow = true;
   }
 
-  /** Nothing is read from a paused connection, not even its end. It is noticed when something is written. */
+  /**
+   * Pauses the client's input, and sends empty output at intervals. The end of a paused connection is noticed only when
+   * something is written to it.
+   */
   #pauseClient(): void {
     const { client } = this.#dependencies;
     client.pause();
@@ -188,13 +194,13 @@ export class ExecProcess {
   }
 
   #signal(name: NodeJS.Signals): void {
-    // The search for them reads the state of every process of the machine.
+    // The search for the session's processes reads the state of every process of the machine, so it is avoided.
     if (this.#exit !== null && this.#dependencies.launcher.leftBehind() === 'nothing') return;
     signalSession(this.#pid, name, this.#exit === null ? 'runs' : 'ended');
   }
 
   /** Ends what is left of the session after a while, and then the outputs, which a daemon may have kept open. */
-  #check(delayMs: number): void {
+  #endSessionLater(delayMs: number): void {
     let isKilled = false;
     // The client may leave after the first process has ended.
     if (this.#timer !== null) clearInterval(this.#timer);
@@ -241,7 +247,7 @@ export function signalSession(leader: number, signal: NodeJS.Signals, state: 'ru
     try {
       process.kill(pid, signal);
     } catch {
-      // It has ended meanwhile.
+      // The process has ended meanwhile.
     }
   }
 }

@@ -29,26 +29,26 @@ import { refusal } from './refusal.ts';
 /** The exit code of a shell for a command that exists and does not start. */
 const CANNOT_START = 126;
 
-/** How a further process is started in an attempt that runs. */
+/** The means to start a further process in a running attempt. */
 export interface Entrance {
   /** The project of the job. */
   readonly project: string;
   readonly processes: Pick<JobProcesses, 'join'>;
-  /** Of the attempt, for its own temporary files. */
+  /** The attempt's folder for temporary files. */
   readonly tmp: string;
-  /** The user of the job, who may open the streams again. Undefined: that of this process. */
+  /** The user of the job, who may open the streams again. It is undefined if that is the user of this process. */
   readonly owner: StreamOwner | undefined;
   readonly output: Pick<JobOutput, 'join'>;
   readonly ending: ExecProcessDependencies['jobEnding'];
   enter(wanted: EnteringProcess): Entry;
-  /** Absent where clients cannot connect to its ports. */
+  /** Creates the access to the job's ports. It is absent where clients cannot connect to them. */
   readonly createPorts?: (() => JobPorts) | undefined;
 }
 
 export interface ExecDependencies extends Pipes {
   readonly logger: Logger;
   readonly launcher: Launcher;
-  /** Null where this machine offers none. */
+  /** Opens a pseudo-terminal. It is null where this machine offers none. */
   readonly openTerminal: OpenTerminal | null;
   /** @throws Rejection `wrongState` when the attempt does not run here */
   readonly entranceOf: (key: AttemptKey) => Entrance;
@@ -73,7 +73,9 @@ export class ExecProcesses {
     this.#options = options;
   }
 
-  /** Serves a client as soon as the job can be entered, or reports the reason for a refusal and closes the connection. */
+  /**
+   * Serves a client as soon as the job can be entered, or reports the reason for a refusal and closes the connection.
+   */
   open(request: ExecRequest | PortRequest, client: Duplex): ExecConnection {
     let connection: ExecConnection | null = null;
     let isOver = false;
@@ -94,7 +96,7 @@ export class ExecProcesses {
         for (const message of early.splice(0)) connection.receive(message);
       } catch (error) {
         isOver = true;
-        const answers = error instanceof NotStarted ? endOf(error.end) : [refusal(error)];
+        const answers = error instanceof NotStarted ? failedStartMessages(error.end) : [refusal(error)];
         client.resume().end(Buffer.concat(answers.map(encodeFrame)));
       }
     };
@@ -118,7 +120,10 @@ export class ExecProcesses {
     this.#ports.delete(attemptName(key));
   }
 
-  /** Null: the network cannot be entered yet. @throws Rejection, Fault or a system error */
+  /**
+   * Connects a client to a port of the job. Returns null if the job's network cannot be entered yet.
+   * @throws Rejection, Fault or a system error
+   */
   #connect({ key, port }: PortRequest, client: Duplex): ExecConnection | null {
     const { project, createPorts } = this.#dependencies.entranceOf(key);
     if (createPorts === undefined)
@@ -133,7 +138,10 @@ export class ExecProcesses {
     return connection;
   }
 
-  /** Null: the job cannot be entered yet. @throws Rejection, Fault or a system error */
+  /**
+   * Starts a client's command in the job. Returns null if the job cannot be entered yet.
+   * @throws Rejection, Fault or a system error
+   */
   #start({ key, command, terminal, role }: ExecRequest, client: Duplex): ExecConnection | null {
     const entrance = this.#dependencies.entranceOf(key);
     this.#count.check(entrance.project);
@@ -156,7 +164,8 @@ export class ExecProcesses {
     client: Duplex,
   ): ExecProcess {
     const { launcher } = this.#dependencies;
-    const streams = this.#openStreams(terminal, `${entrance.tmp}/.exec-${(this.#made += 1)}`);
+    this.#made += 1;
+    const streams = this.#openStreams(terminal, `${entrance.tmp}/.exec-${this.#made}`);
     if (entrance.owner !== undefined) streams.giveTo(entrance.owner);
     const done = (): void => this.#remove(key, entrance.project, started);
     const { processes, output, ending: jobEnding } = entrance;
@@ -203,8 +212,8 @@ class NotStarted extends Error {
   }
 }
 
-/** As a shell reports it: by a message and an exit code. */
-function endOf({ reason, exitCode }: AttemptEnd): readonly FromProcess[] {
+/** Returns the messages that report a failed start as a shell does: by a line of output and an exit code. */
+function failedStartMessages({ reason, exitCode }: AttemptEnd): readonly FromProcess[] {
   const data = Buffer.from(`quorate: ${reason}\r\n`);
   const exited = { kind: 'exited', exitCode: exitCode ?? CANNOT_START, signal: null } as const;
   return [{ kind: 'started' }, { kind: 'output', stream: 'stderr', data }, exited];

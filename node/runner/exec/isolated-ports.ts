@@ -13,13 +13,16 @@ export class IsolatedPorts {
   readonly #helper: NetworkHelper;
   readonly #request: Omit<PortRequest, 'port'>;
 
-  /** `folder` is that of the attempt, which the job cannot change. */
+  /** `folder` is the folder of the attempt, which the job cannot change. */
   constructor(network: OwnNetwork, { key, folder }: Pick<PortRequest, 'key'> & { readonly folder: string }) {
     this.#helper = new NetworkHelper(network, { program: PROGRAM, folder });
     this.#request = { kind: 'exec', key };
   }
 
-  /** Null: the network or the helper is not ready yet. @throws Fault or a system error */
+  /**
+   * Connects a client to a port. Returns null if the network or the helper is not ready yet.
+   * @throws Fault or a system error
+   */
   open(port: number, client: Duplex): ExecConnection | null {
     const socket = this.#helper.findSocket();
     return socket === null ? null : relay(client, socket, { ...this.#request, port });

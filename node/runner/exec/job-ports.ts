@@ -7,7 +7,10 @@ import { LocalPorts } from './local-ports.ts';
 
 /** Connects clients to the ports that an attempt has on its loopback interface. */
 export interface JobPorts {
-  /** Null: the network cannot be entered yet. @throws Fault or a system error */
+  /**
+   * Connects a client to a port. Returns null if the job's network cannot be entered yet.
+   * @throws Fault or a system error
+   */
   open(port: number, client: Duplex): ExecConnection | null;
   jobEnded(): void;
 }

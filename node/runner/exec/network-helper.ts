@@ -44,7 +44,7 @@ export class NetworkHelper {
     const state = this.#state;
     if (state.kind === 'ready') return state.socket;
     if (state.kind === 'failed') {
-      // The next caller tries it again.
+      // The next call tries to start the helper again.
       this.#state = { kind: 'none' };
       throw new Fault('runnerUnavailable', `the network of the job cannot be entered: ${shorten(state.problem)}`);
     }

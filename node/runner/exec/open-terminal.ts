@@ -11,9 +11,11 @@ const TIOCGPTN = 0x80045430n;
 const TIOCSPTLCK = 0x40045431n;
 
 export interface PseudoTerminal {
-  /** The end of the one who sits in front of it. Reading and writing do not block. The caller closes it. */
+  /** The master side of the terminal. Reading and writing do not block. The caller closes it. */
   readonly fd: number;
-  /** What the process opens. The first that a session leader opens is its controlling terminal. */
+  /**
+   * The path that the process opens. The first terminal that a session leader opens becomes its controlling terminal.
+   */
   readonly path: string;
   resize(size: TerminalSize): void;
 }
@@ -21,8 +23,9 @@ export interface PseudoTerminal {
 /** @throws Fault or a system error */
 export type OpenTerminal = (size: TerminalSize) => PseudoTerminal;
 
-/** Null where the C library's functions are not available. */
+/** Returns the function that opens terminals, or null where the C library's functions are not available. */
 export async function chooseOpenTerminal(): Promise<OpenTerminal | null> {
+  // Without the C library, commands can still run without a terminal.
   const libc = await loadLibc().catch(() => null);
   if (libc === null) return null;
   const argument = (await createAllocator())(8);

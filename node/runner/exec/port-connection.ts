@@ -10,7 +10,10 @@ import { refusal } from './refusal.ts';
 
 const NOTHING = new Uint8Array(0);
 
-/** A server that listens on `localhost` may have chosen either address. No resolver is asked, so there is no other. */
+/**
+ * Resolves every name to both loopback addresses, since a server that listens on `localhost` may have chosen either. No
+ * resolver is asked, so no other address is possible.
+ */
 const findLoopback: LookupFunction = (_name, _options, found) =>
   process.nextTick(found, null, [
     { address: '127.0.0.1', family: 4 },
@@ -72,12 +75,12 @@ export class PortConnection {
     }
   }
 
-  /** The client has closed its connection, or it broke. */
+  /** Ends the connection to the port, because the client's connection was closed or has broken. */
   closed(): void {
     this.#fail('the connection was closed');
   }
 
-  /** What the job has sent before its end may still be on its way, so the client gets some time to read it. */
+  /** Ends the connection after some time, in which the client can read what the job has sent before its end. */
   jobEnded(): void {
     if (this.#phase === 'over' || this.#hasJobEnded) return;
     this.#hasJobEnded = true;
@@ -107,7 +110,10 @@ export class PortConnection {
     if (!hasRoom()) this.#pauseClient();
   }
 
-  /** The end of a paused connection is noticed only when something is written to it. */
+  /**
+   * Pauses the client's input, and sends empty output at intervals. The end of a paused connection is noticed only when
+   * something is written to it.
+   */
   #pauseClient(): void {
     this.#client.pause();
     this.#probe ??= setInterval(() => {
@@ -121,7 +127,7 @@ export class PortConnection {
     this.#client.resume();
   }
 
-  /** @returns whether the client accepts more */
+  /** Sends a message to the client, and returns whether the client accepts more. */
   #send(message: FromProcess): boolean {
     return this.#client.writable && this.#client.write(encodeFrame(message));
   }

@@ -4,8 +4,8 @@ import { createFrameDecoder } from '../protocol/frames.ts';
 import { LocalPorts } from './local-ports.ts';
 
 /**
- * The program that `IsolatedPorts` starts in the network of an attempt. Its arguments are a folder and the name of a Unix
- * socket in it. Each connection to that socket is one of a client, and begins with its `PortRequest`.
+ * The program that `IsolatedPorts` starts in the network of an attempt. Its arguments are a folder and the name of a
+ * Unix socket in it. Each connection to that socket belongs to one client, and begins with its `PortRequest`.
  */
 
 const [folder = '', socketName = ''] = process.argv.slice(2);

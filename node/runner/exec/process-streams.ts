@@ -10,16 +10,16 @@ import type { OpenTerminal } from './open-terminal.ts';
 
 /** The standard streams of a process as its client sees them. */
 export interface ProcessStreams {
-  /** What the process opens. */
+  /** The paths that the process opens. */
   readonly launch: Pick<LaunchRequest, 'stdin' | 'stdout' | 'stderr' | 'isTerminal'>;
   giveTo(owner: StreamOwner): void;
   /** Must be called once the process has opened its streams or failed to start. */
   opened(): void;
-  /** Each ends with `close`. A terminal has only `stdout`. */
+  /** The outputs of the process, each of which ends with the event `close`. A terminal has only `stdout`. */
   readonly outputs: readonly { readonly name: 'stdout' | 'stderr'; readonly stream: Socket }[];
   readonly input: ProcessInput;
   resize(size: TerminalSize): void;
-  /** A process that has a terminal gets HUP by this. */
+  /** Closes all streams. A process that has a terminal then gets HUP. */
   close(): void;
 }
 
@@ -39,7 +39,11 @@ export interface Pipes {
   readonly makeInputPipe: MakeInputPipe;
 }
 
-/** @param name a path that is free and may get an ending @throws Fault or a system error */
+/**
+ * Creates pipes for the three standard streams.
+ * @param name an unused path, to which the name of each stream is appended
+ * @throws Fault or a system error
+ */
 export function pipeStreams({ makePipe, makeInputPipe }: Pipes, name: string): ProcessStreams {
   const stdin = makeInputPipe(`${name}-stdin`);
   const made: Pipe[] = [];
@@ -52,10 +56,8 @@ export function pipeStreams({ makePipe, makeInputPipe }: Pipes, name: string): P
   }
   const [stdout, stderr] = made as [Pipe, Pipe];
   const input = new Socket({ fd: stdin.to, readable: false, writable: true });
-  const [out, err] = made.map(({ from }) => new Socket({ fd: from, readable: true, writable: false })) as [
-    Socket,
-    Socket,
-  ];
+  const out = new Socket({ fd: stdout.from, readable: true, writable: false });
+  const err = new Socket({ fd: stderr.from, readable: true, writable: false });
   return {
     launch: { stdin: stdin.path, stdout: stdout.path, stderr: stderr.path },
     giveTo: ({ uid, gid }) => [stdin.to, stdout.from, stderr.from].forEach((fd) => fchownSync(fd, uid, gid)),
@@ -104,7 +106,7 @@ export function terminalStreams(openTerminal: OpenTerminal, size: TerminalSize):
   });
   return {
     launch: { stdin: path, stdout: path, stderr: path, isTerminal: true },
-    // The group of terminals stays.
+    // The terminal keeps its group.
     giveTo: ({ uid }) => chownSync(path, uid, -1),
     opened() {},
     outputs: [{ name: 'stdout', stream }],
@@ -120,8 +122,8 @@ export function terminalStreams(openTerminal: OpenTerminal, size: TerminalSize):
 }
 
 /**
- * Node.js writes to a terminal in a way that waits until a process reads, and this process must never wait. So input is
- * offered again until it is accepted.
+ * The input of a terminal. Node.js would block until a process reads, and this process must never block. So input is
+ * written without blocking, and offered again until it is accepted.
  */
 class TerminalInput implements ProcessInput {
   readonly #fd: number;
@@ -167,7 +169,7 @@ class TerminalInput implements ProcessInput {
   }
 }
 
-/** @returns how many bytes the terminal accepts now; all when no process has it open any longer */
+/** Writes without blocking, and returns the number of accepted bytes: all if no process has the terminal open. */
 function writeNow(fd: number, data: Uint8Array): number {
   try {
     return writeSync(fd, data);

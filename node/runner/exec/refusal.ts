@@ -2,7 +2,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { systemCode } from '../launch/launch-failure.ts';
 import type { FromProcess } from '../protocol/exec-messages.ts';
 
-/** The message for a client whose process cannot be started. */
+/** Returns the message for a client whose process cannot be started. */
 export function refusal(error: unknown): FromProcess {
   if (error instanceof Rejection) {
     const { code, message, details } = error;

@@ -16,7 +16,10 @@ export type WorkFolder = 'wanted' | 'brought';
 /** What a newly claimed folder contains: nothing, everything except the work folder, or everything. */
 export type FolderContent = 'bare' | 'withoutWork' | 'complete';
 
-/** Creates what the claimed folder lacks. @throws a system error */
+/**
+ * Creates what the claimed folder lacks.
+ * @throws a system error
+ */
 export function completeFolder(layout: AttemptLayout, folder: FolderContent, work: WorkFolder): void {
   if (folder === 'complete') return;
   if (work === 'wanted') mkdirSync(layout.work, OPEN_FOLDER_MODE);
@@ -27,6 +30,7 @@ export function completeFolder(layout: AttemptLayout, folder: FolderContent, wor
 }
 
 /**
+ * Moves the inputs into the attempt's folder, and creates what the spec asks for.
  * @returns the working directory and the file for standard input
  * @throws Rejection `invalidRequest` or a system error
  */
@@ -34,7 +38,7 @@ export function prepareFolder(
   layout: AttemptLayout,
   { spec, inputs, keptInputs, isolation = 'process' }: Pick<Assignment, 'spec' | 'inputs' | 'keptInputs' | 'isolation'>,
 ): { readonly cwd: string; readonly stdin: string } {
-  // Replaces the empty work folder, if there is one.
+  // The inputs replace the empty work folder, if there is one.
   if (inputs !== undefined) renameSync(inputs, layout.work);
   if (keptInputs !== undefined) {
     // Linux needs an empty folder beside the upper layer.
@@ -49,7 +53,8 @@ export function prepareFolder(
 }
 
 /**
- * The folder is mounted, so it must not be a symbolic link of the inputs. The job and its services may have any users.
+ * Creates the builds folder. It is mounted, so it must not be a symbolic link from the inputs. It is open to all,
+ * because the job and its services may have any users.
  * @throws Rejection `invalidRequest` or a system error
  */
 function createBuildsFolder(work: string): void {
@@ -62,11 +67,12 @@ function createBuildsFolder(work: string): void {
   chmodSync(folder, 0o777);
 }
 
-/** Whether QUORATE_OUTPUTS has entries, so that outputs are collected even if the spec names none. */
+/** Returns whether QUORATE_OUTPUTS has entries, so that outputs are collected even if the spec names none. */
 export function hasOutputs({ outputs }: AttemptLayout): boolean {
   try {
     return readdirSync(outputs).length > 0;
   } catch {
+    // The folder may never have been created, or the job may have removed it.
     return false;
   }
 }

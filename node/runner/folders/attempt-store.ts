@@ -52,11 +52,11 @@ type Claim =
 
 interface Unconfirmed extends LocalAttempt {
   readonly ending: Ending;
-  /** The size of its log. */
+  /** The size of the attempt's log. */
   readonly bytes: number;
   /** Whether no process of the attempt is left that could use its folder. */
   readonly allExited: boolean;
-  /** Where its outcome is if it has given up its folder. */
+  /** The slot of the outcome if the attempt has given up its folder, and otherwise null. */
   readonly slot: number | null;
 }
 
@@ -68,7 +68,7 @@ export class AttemptStore {
   readonly #dependencies: AttemptStoreDependencies;
   readonly #folder: string;
   readonly #unconfirmed = new Map<string, Unconfirmed>();
-  /** Those whose outcome could not be written yet. */
+  /** The attempts whose outcome could not be written yet. */
   readonly #unwritten = new Set<Unconfirmed>();
 
   constructor(dependencies: AttemptStoreDependencies, { folder, recovered }: AttemptStoreOptions) {
@@ -92,7 +92,10 @@ export class AttemptStore {
     return { key, layout: attemptLayout(this.#folder, key) };
   }
 
-  /** Creating the folder is atomic, so an attempt starts only once, however often the start is requested. */
+  /**
+   * Creates the folder of an attempt. That is atomic, so an attempt starts only once, however often the start is
+   * requested.
+   */
   claim(attempt: LocalAttempt, work: WorkFolder): Claim {
     const { layout } = attempt;
     let content: FolderContent | EarlierClaim | undefined;
@@ -106,12 +109,15 @@ export class AttemptStore {
     }
   }
 
-  /** Claims a folder that will hold nothing but an outcome. @throws a system error */
+  /**
+   * Claims a folder that will hold nothing but an outcome.
+   * @throws a system error
+   */
   claimEmpty(attempt: LocalAttempt): FolderContent | EarlierClaim {
     return this.#createOnce(attempt, () => createBare(attempt.layout));
   }
 
-  /** If the write fails, `maintain` repeats it. */
+  /** Writes the outcome into the attempt's folder. If the write fails, `maintain` repeats it. */
   storeOutcome(attempt: LocalAttempt, ending: Ending): void {
     const allExited = this.#dependencies.launcher.leftBehind() === 'nothing';
     const ended = { ...attempt, ending, bytes: ending.end.logBytes ?? 0, allExited, slot: null };
@@ -141,7 +147,10 @@ export class AttemptStore {
     }
   }
 
-  /** Drops the outcome and the files of an attempt whose end is committed. @param keepMs limits the age of its log */
+  /**
+   * Drops the outcome and the files of an attempt whose end is committed.
+   * @param keepMs limits the age of its log
+   */
   release(key: AttemptKey, keepMs = Infinity): void {
     const { slots, retention, logger } = this.#dependencies;
     const name = attemptName(key);
@@ -151,8 +160,8 @@ export class AttemptStore {
     this.#unwritten.delete(ended);
     if (ended.slot === null) this.removeOverlay(ended.layout);
     const hasFolder = ended.slot === null && !this.#reuseFolder(ended);
-    // Its age counts from now: a node that was away for long has not archived its log yet.
-    // A log that expires early is dated back, also on disk, where the next runner process reads its age.
+    // The log's age counts from now, because a node that was away for long has not archived the log yet. A log that
+    // expires early is dated back, also on disk, where the next runner process reads its age.
     const earlyMs = hasFolder ? Math.max(retention.ageMs - keepMs, 0) : 0;
     const endedAt = Date.now() - earlyMs;
     try {
@@ -165,7 +174,7 @@ export class AttemptStore {
     retention.keep({ name, endedAt, bytes: ended.bytes, hasFolder });
   }
 
-  /** Called several times per second. Repeats failed writes of outcomes, and removes old logs. */
+  /** Repeats failed writes of outcomes, and removes old logs. It is called several times per second. */
   maintain(): void {
     for (const ended of this.#unwritten) this.#writeOutcome(ended);
     this.#dependencies.retention.removeOld(Date.now());
@@ -210,7 +219,10 @@ export class AttemptStore {
     }
   }
 
-  /** An attempt without a log needs no folder: a line in the silent list replaces it. */
+  /**
+   * Makes the folder of an attempt without a log a spare one, and returns whether it could. A line in the silent list
+   * replaces the folder.
+   */
   #reuseFolder({ key, layout, ending, bytes, allExited }: Unconfirmed): boolean {
     const { spares, silentList, logger } = this.#dependencies;
     if (!allExited || bytes > 0) return false;
@@ -228,8 +240,8 @@ export class AttemptStore {
   }
 
   /**
-   * Empty folders stay and are removed later with the rest: removing is the most expensive call, and some file systems
-   * are slow to reuse recently freed space.
+   * Removes all of an attempt's files but its log. Empty folders stay and are removed later with the rest: removing is
+   * the most expensive call, and some file systems are slow to reuse recently freed space.
    */
   #keepOnlyLog(layout: AttemptLayout): void {
     const { remover } = this.#dependencies;

@@ -16,7 +16,10 @@ export interface Meta extends ProcessIdentity {
  */
 const META_DELAY_MS = process.platform === 'linux' ? 20 : 0;
 
-/** @returns the timer, which must be cleared when the job ends; null if the file was written at once */
+/**
+ * Records the process of a job after `META_DELAY_MS`.
+ * @returns the timer, which must be cleared when the job ends; null if the file was written at once
+ */
 export function scheduleMeta(
   { logger }: { readonly logger: Logger },
   layout: AttemptLayout,
@@ -41,6 +44,7 @@ export function readMeta(layout: AttemptLayout): Meta | null {
     const meta = JSON.parse(readFileSync(layout.meta, 'utf8')) as Meta;
     return Number.isSafeInteger(meta.pid) && meta.pid > 1 ? meta : null;
   } catch {
+    // A short job has no such file, and a crash may have left an incomplete one.
     return null;
   }
 }

@@ -21,13 +21,14 @@ const VERSION = 1;
 
 interface StoredEnding extends Ending {
   readonly version: number;
-  /** As `THIS_BOOT`. Versions before 0.4 store none. */
+  /** The value of `THIS_BOOT` when the file was written. Versions before 0.4 store none. */
   readonly boot?: string;
 }
 
 /**
- * Not synced: the file must survive the processes, but not a power failure. That also ends the runner process, and its
- * attempts count as lost. A crash during the write leaves no outcome file or an invalid one.
+ * Writes the outcome file, without syncing it. The file must survive the processes, but not a power failure, which also
+ * ends the runner process, so that its attempts count as lost. A crash during the write leaves no outcome file or an
+ * invalid one.
  * @throws a system error, for example when the disk is full
  */
 export function writeOutcome(layout: AttemptLayout, ending: Ending): void {
@@ -36,7 +37,7 @@ export function writeOutcome(layout: AttemptLayout, ending: Ending): void {
   });
 }
 
-/** Null when the file is missing, is damaged or was written only partially. */
+/** Returns the stored outcome, or null if the file is missing, is damaged or was written only partially. */
 export function readOutcome(layout: AttemptLayout): Ending | null {
   try {
     const stored = parseWithChecksum(readFileSync(layout.outcome, 'utf8')) as StoredEnding;

@@ -42,7 +42,10 @@ export class OutcomeSlots {
     this.recovered = recovered;
   }
 
-  /** @returns its slot; null if the outcome is too long @throws a system error; Fault `diskFull` */
+  /**
+   * Stores an outcome, and returns its slot, or null if the outcome is too long.
+   * @throws a system error; Fault `diskFull`
+   */
   write(key: AttemptKey, ending: Ending): number | null {
     const text = jsonWithChecksum({ key, ending });
     if (Buffer.byteLength(text) >= SLOT_BYTES) return null;
@@ -61,12 +64,13 @@ export class OutcomeSlots {
   }
 }
 
-/** Null for a slot that is free or damaged. */
+/** Returns the outcome in a slot, or null if the slot is free or damaged. */
 function readSlot(bytes: Buffer): Omit<SlotOutcome, 'slot'> | null {
   try {
     const { key, ending } = parseWithChecksum(bytes.toString()) as SlotOutcome;
     return isAttemptKey(key) && typeof ending.end.outcome === 'string' ? { key, ending } : null;
   } catch {
+    // A free or damaged slot fails the checksum or is not JSON.
     return null;
   }
 }

@@ -2,7 +2,10 @@ import { chmodSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorCode } from '../../../src/base/errors.ts';
 
-/** Removes what a job has left, also folders without write permission, as package caches have them. @throws a system error */
+/**
+ * Removes what a job has left, including folders without write permission, which package caches have.
+ * @throws a system error
+ */
 export function removeReadOnly(path: string): void {
   try {
     rmSync(path, { recursive: true, force: true });

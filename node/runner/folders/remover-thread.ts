@@ -7,7 +7,10 @@ import { retryOnEmfile } from '../system/descriptors.ts';
 import { removeReadOnly } from './remove-read-only.ts';
 import type { Removed } from './remover.ts';
 
-/** An uncaught error would end the thread, and the queued removals would be lost. */
+/**
+ * Removes a folder, and returns the errors. An uncaught error would end the thread, and the queued removals would be
+ * lost.
+ */
 function tryRemove(folder: string): readonly Error[] {
   try {
     return removeGathered(folder);
@@ -34,7 +37,7 @@ function removeGathered(folder: string): readonly Error[] {
   return errors;
 }
 
-/** Takes three quarters of the time of `rmSync`. Symbolic links are removed, not followed. */
+/** Removes a file or a folder, in three quarters of the time of `rmSync`. Symbolic links are removed, not followed. */
 function removeEntry(folder: string, entry: Dirent): void {
   const path = `${folder}/${entry.name}`;
   if (!entry.isDirectory()) return unlinkSync(path);

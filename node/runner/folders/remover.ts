@@ -18,13 +18,16 @@ const THREAD_IDLE_MS = 15_000;
  * are logged and retried at the next start.
  */
 export interface Remover {
-  /** The path is free when this returns. @returns false when it is not: other users have it, or the removal failed */
+  /**
+   * Removes a folder, or moves it away for a later removal.
+   * @returns whether the path is now free; false if it belongs to other users, or the removal failed
+   */
   remove(path: string): boolean;
 }
 
 /** The answer of the thread for one folder: the errors of all entries that could not be removed. */
 export interface Removed {
-  /** It is left if there are errors. */
+  /** The folder, which still exists if there are errors. */
   readonly folder: string;
   readonly errors: readonly Error[];
 }
@@ -35,8 +38,8 @@ interface Gathered {
 }
 
 /**
- * A runner process outlives an upgrade or a downgrade, and then loads the thread's file from the other version. So its path and
- * its messages must not change, which is why this is not a `Thread`.
+ * Starts the thread. A runner process outlives an upgrade or a downgrade, and then loads the thread's file from the
+ * other version. So the file's path and its messages must not change, which is why this is not a `Thread`.
  */
 function createThread(): Worker {
   return new Worker(new URL('./remover-thread.ts', import.meta.url), { name: 'remover' });
@@ -49,18 +52,24 @@ interface RemoverDependencies {
    * By default such folders cannot be removed.
    */
   readonly removeForeign?: (folder: string) => Promise<string | null>;
-  /** By default it runs `remover-thread.ts`. @throws Error when the system has no free thread */
+  /**
+   * Starts the thread, which by default runs `remover-thread.ts`.
+   * @throws Error when the system has no free thread
+   */
   readonly createThread?: () => Worker;
 }
 
-/** @param folder an otherwise unused folder on the file system of the jobs' folders @throws a system error */
+/**
+ * @param folder an otherwise unused folder on the file system of the jobs' folders
+ * @throws a system error
+ */
 export function createRemover(
   { logger, removeForeign, createThread: create = createThread }: RemoverDependencies,
   { folder, threadIdleMs = THREAD_IDLE_MS }: { readonly folder: string; readonly threadIdleMs?: number },
 ): Remover {
   const prefix = randomBytes(4).toString('hex');
   const underWay: number[] = [];
-  /** Those that the thread did not get yet; empty while it runs. */
+  /** The batches that the thread has not received yet. The list is empty while the thread runs. */
   const waiting: Gathered[] = [];
   let thread: Worker | null = null;
   let gathered: Gathered | null = null;
@@ -113,7 +122,8 @@ export function createRemover(
   }
 
   function gather(): Gathered {
-    const path = `${folder}/${prefix}-${(made += 1)}`;
+    made += 1;
+    const path = `${folder}/${prefix}-${made}`;
     mkdirSync(path, OWN_FOLDER_MODE);
     const created = { path, entries: 0 };
     setTimeout(() => {
@@ -128,7 +138,7 @@ export function createRemover(
   for (const name of readdirSync(folder)) waiting.push({ path: `${folder}/${name}`, entries: 0 });
   handOver();
 
-  /** @returns false when the path does not exist or cannot be moved, or the disk is too full for the target folder */
+  /** Moves a path into the current batch, and returns whether it could. */
   function moveAway(path: string): boolean {
     try {
       gathered ??= gather();
@@ -137,6 +147,7 @@ export function createRemover(
       backlog += 1;
       return true;
     } catch {
+      // The path may be missing or immovable, or the disk too full for a batch. The caller then removes it in place.
       return false;
     }
   }

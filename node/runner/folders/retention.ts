@@ -2,7 +2,10 @@ import { join } from 'node:path';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Remover } from './remover.ts';
 
-/** Finding the oldest entry of a map passes all that were deleted before it, so they are removed in batches. */
+/**
+ * The factor by which the number of attempts may exceed its limit, so that they are removed in batches. Finding the
+ * oldest entry of a map passes all that were deleted before it.
+ */
 const EXCESS = 1.01;
 /** Attempts do not expire in the order in which they were added, so all are checked at this interval. */
 const AGE_CHECK_MS = 60_000;
@@ -17,14 +20,14 @@ export interface KeptAttempt {
   readonly name: string;
   readonly endedAt: Timestamp;
   readonly bytes: number;
-  /** False if its folder was reused. */
+  /** Whether the attempt still has its folder. It is false if the folder was reused. */
   readonly hasFolder: boolean;
 }
 
 /** Keeps the outputs of the most recent attempts and removes the oldest ones when a limit is exceeded. */
 export interface Retention {
   readonly ageMs: number;
-  /** Whether the attempt with this name has ended and its output, possibly empty, is kept. */
+  /** Returns whether the attempt with this name has ended and its output, possibly empty, is kept. */
   keeps(name: string): boolean;
   keep(attempt: KeptAttempt): void;
   removeOld(now: Timestamp): void;

@@ -10,8 +10,8 @@ export interface RunnerFile extends ProcessIdentity {
 }
 
 /**
- * Null when the file is missing or invalid.
- * @throws a system error when it cannot be read: then it is unknown whether a runner process is alive
+ * Returns the content of the file, or null if it is missing or invalid.
+ * @throws a system error if it cannot be read, in which case it is unknown whether a runner process is alive
  */
 export function readRunnerFile(path: string): RunnerFile | null {
   try {
@@ -28,6 +28,7 @@ function parseRunnerFile(text: string): RunnerFile | null {
     const valid = Number.isSafeInteger(file.pid) && file.pid > 1 && typeof file.socket === 'string';
     return valid ? file : null;
   } catch {
+    // A file that is not JSON names no runner process, like any other invalid one.
     return null;
   }
 }
@@ -62,8 +63,8 @@ export function acquireRunnerFile(path: string, own: RunnerFile): RunnerFile | n
 }
 
 /**
- * Whose the file is; `other` also if it is gone. `unknown` if it could not be read, for example because this process has
- * too many open files.
+ * Returns which process owns the file. The result is `other` also if the file is gone, and `unknown` if it could not be
+ * read, for example because this process has too many open files.
  */
 export function ownerOfRunnerFile(path: string, own: RunnerFile): 'self' | 'other' | 'unknown' {
   try {

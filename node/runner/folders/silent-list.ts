@@ -21,7 +21,7 @@ export interface SilentAttempt {
 export function openSilentList(path: string, { linesMax }: { readonly linesMax: number }): SilentList {
   let lines = readLines(path).length;
   let fd = openSync(path, 'a', FILE_MODE);
-  /** A process that died while writing, or a full disk, may have left an incomplete last line. */
+  /** Whether the last line may be incomplete, because a process died while writing or the disk was full. */
   let isCut = lines > 0;
 
   function startNewFile(): void {
@@ -46,7 +46,7 @@ export function openSilentList(path: string, { linesMax }: { readonly linesMax: 
   };
 }
 
-/** Oldest first. */
+/** Returns the attempts in both files of the list, the oldest first. */
 export function readSilentList(path: string): readonly SilentAttempt[] {
   return [...readLines(olderPath(path)), ...readLines(path)].flatMap((line) => parseLine(line) ?? []);
 }

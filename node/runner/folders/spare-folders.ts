@@ -11,9 +11,9 @@ import {
 import type { FolderContent, WorkFolder } from './attempt-folder.ts';
 import type { Remover } from './remover.ts';
 
-/** As many as may be needed at once. */
+/** The maximum number of spare folders, which is as many as may be needed at once. */
 const SPARES_MAX = 256;
-/** Folders whose names start with it are removed when the next runner process starts. */
+/** The prefix of the names of spare folders. Such folders are removed when the next runner process starts. */
 export const SPARE_PREFIX = 'spare-';
 
 /**
@@ -23,8 +23,9 @@ export const SPARE_PREFIX = 'spare-';
  */
 export interface SpareFolders {
   /**
-   * @returns null if there is no spare folder
-   * @throws a system error; `alreadyExists` is true for it when the attempt already has a folder
+   * Gives a spare folder to an attempt.
+   * @returns what the folder contains, or null if there is no spare folder
+   * @throws a system error, for which `alreadyExists` is true if the attempt already has a folder
    */
   take(layout: AttemptLayout, work: WorkFolder): FolderContent | null;
   /**
@@ -44,7 +45,7 @@ export function createSpareFolders(
   { folder }: { readonly folder: string },
 ): SpareFolders {
   const paths: Record<SpareContent, string[]> = { complete: [], withoutWork: [] };
-  /** A random part, because spare folders of an earlier runner process may not be removed yet. */
+  /** The prefix has a random part, because the spare folders of an earlier runner process may not be removed yet. */
   const prefix = `${SPARE_PREFIX}${randomBytes(4).toString('hex')}`;
   let made = 0;
 
@@ -90,12 +91,15 @@ export function createSpareFolders(
   };
 }
 
-/** Spare folders of an earlier runner process are not reused, because its remaining processes may have them open. */
+/**
+ * Returns whether a name is that of a spare folder. The spare folders of an earlier runner process are not reused,
+ * because its remaining processes may have them open.
+ */
 export function isSpareFolder(name: string): boolean {
   return name.startsWith(SPARE_PREFIX);
 }
 
-/** Whether the error means that the target folder already exists. */
+/** Returns whether the error means that the target folder already exists. */
 export function alreadyExists(error: unknown): boolean {
   const code = errorCode(error);
   return code === 'EEXIST' || code === 'ENOTEMPTY';
@@ -105,7 +109,10 @@ const NAMES = new Set(['outputs', 'stderr', 'stdout', 'tmp', 'work']);
 /** Files that only some attempts have; the next attempt must not find them. */
 const TRANSIENT_NAMES = new Set(['meta', 'outcome', 'stdin']);
 
-/** Whether everything outside the work folder is as it was created. @param names the entries of the folder */
+/**
+ * Returns whether everything outside the work folder is as it was created.
+ * @param names the entries of the folder
+ */
 function isUnchanged({ stdout, stderr, outputs, tmp }: AttemptLayout, names: readonly string[]): boolean {
   const lasting = names.filter((name) => !TRANSIENT_NAMES.has(name));
   if (lasting.length !== NAMES.size || !lasting.every((name) => NAMES.has(name))) return false;

@@ -8,7 +8,7 @@ import { createNodeLauncher } from './launcher-node.ts';
 import { createPosixSpawnLauncher } from './launcher-posix-spawn.ts';
 
 const SCORE_FILE = '/proc/self/oom_score_adj';
-/** This score weighs as much as all memory. */
+/** The highest OOM score adjustment, which weighs as much as all memory. */
 const SCORE_MAX = 1000;
 
 /** Uses posix_spawn where Node.js and the C library support it, otherwise child_process, which cannot adopt orphans. */
@@ -32,9 +32,10 @@ export async function chooseLauncher(
 }
 
 /**
- * For jobs without control groups. The kernel kills the processes of this launcher first when memory runs out. Their
- * score is relative to that of this process, so that a protected Pod does not become the first victim on its node.
- * @param priority `lowest`: many busy processes cannot keep this one from ending them in time
+ * Returns a launcher for jobs without control groups, whose processes the kernel kills first when memory runs out.
+ * Their score is relative to that of this process, so that a protected Pod does not become the first victim on its
+ * node.
+ * @param priority with `lowest`, many busy processes cannot keep this one from ending them in time
  * @throws Error if the system does not support it
  */
 export async function demoteProcesses(launcher: Launcher, priority: 'lowest' | 'same'): Promise<Launcher> {

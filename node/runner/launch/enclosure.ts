@@ -10,11 +10,11 @@ import type { Assignment } from '../protocol/ports.ts';
 export interface WantedProcess {
   readonly command: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** Absolute, inside the work folder of the attempt. */
+  /** The working directory, an absolute path inside the work folder of the attempt. */
   readonly cwd: string;
   /** The file for standard input. */
   readonly stdin: string;
-  /** As in `JobProcesses`. */
+  /** The folders of the attempt's control group. See `JobProcesses`. */
   readonly groups: ReadonlyMap<string, string>;
   readonly delegateGroup?: JobProcesses['delegateGroup'];
 }
@@ -22,11 +22,12 @@ export interface WantedProcess {
 /** A further process in an attempt that runs already, for `quorate exec`. */
 export interface EnteringProcess {
   readonly command: readonly string[];
-  /** Added to the environment of the job, such as TERM. */
+  /** The variables that are added to the environment of the job, such as TERM. */
   readonly env: Readonly<Record<string, string>>;
   readonly role?: ExecRole | undefined;
 }
 
+/** The result of preparing a further process in a running attempt. */
 export type Entry =
   | {
       readonly kind: 'ready';
@@ -42,8 +43,8 @@ export type Entry =
 /** The network namespace of an isolated job. */
 export interface OwnNetwork {
   /**
-   * Starts a program of this machine there, which writes its pid once it is ready. No other job gets the network
-   * afterwards, because the program may outlive the attempt.
+   * Starts a program of this machine in the namespace. The program writes its pid once it is ready. No other job gets
+   * the network afterwards, because the program may outlive the attempt.
    * @returns a function that closes its input, to be called once; null while the namespace is not ready
    * @throws Fault or a system error
    */
@@ -56,36 +57,41 @@ export interface OwnNetwork {
 /** Where the ports of a job are. */
 export type NetworkOfJob = 'ofMachine' | OwnNetwork;
 
+/** The result of preparing the first process of an attempt in some isolation. */
 export type Preparation =
   | {
       readonly kind: 'ready';
       readonly request: Omit<LaunchRequest, 'stdout' | 'stderr'>;
-      /** The user of the job, who may open its standard streams again. Default: that of this process. */
+      /** The user of the job, who may open its standard streams again. By default it is the user of this process. */
       readonly owner?: { readonly uid: number; readonly gid: number };
       /**
-       * `monitor`: the first process only waits for the job's program. It ends with the exit code that shells give if a
-       * signal ended the program, and its usage is not that of the job. By default it is the program.
+       * Set if the first process only waits for the job's program, instead of being that program. If a signal ends the
+       * program, a monitor exits with the code that shells give. Its usage is not that of the job.
        */
       readonly first?: 'monitor';
-      /** What the job gets differently than its user may expect. It is added to the reason of its end. */
+      /** Notes on what the job gets differently than its user may expect. They are added to the reason of its end. */
       readonly notes?: readonly string[];
       /** Selects those of the attempt's processes that run the job, if others serve it. Default: all. */
       readonly select?: (all: JobProcesses) => JobProcesses;
       /** Calls `launch` where the process has to start. Default: anywhere. */
       readonly start?: <Result>(launch: () => Result) => Result;
       /**
-       * Called once the first process has ended: why it could not start the job's program, or null if it did. An end is
-       * that of the attempt, because its machine could not isolate it.
+       * Returns why the first process could not start the job's program, or null if it did. It is called once that
+       * process has ended. An `AttemptEnd` means that the machine could not isolate the job, and becomes the end of the
+       * attempt.
        */
       readonly failure?: () => string | AttemptEnd | null;
-      /** What is added to the standard error of a job that has failed or timed out. @throws a system error */
+      /**
+       * Returns what is added to the standard error of a job that has failed or timed out.
+       * @throws a system error
+       */
       readonly diagnostics?: () => string;
       /**
        * Prepares what the launcher starts for a further process that sees what the job sees. Default: not supported.
        * @param first the pid of the process that the launcher started for the attempt
        */
       readonly enter?: (wanted: EnteringProcess, first: number) => Entry;
-      /** Default: clients cannot connect to its ports. */
+      /** The network in which the job's ports are. If it is absent, clients cannot connect to them. */
       readonly network?: NetworkOfJob;
       /** Frees what was prepared, such as mounts. Called once all processes have ended. */
       readonly release?: () => void;
@@ -107,7 +113,7 @@ export type TrialResult =
   | { readonly kind: 'failed'; readonly problem: string };
 
 /**
- * Runs a short job in this way.
+ * Runs a short job in an isolation.
  * @param name differs for each trial, since the files of an earlier one may still be in the process of being removed
  * @param describe gets a folder in the data folder, for files that the job needs
  * @throws a system error
@@ -121,7 +127,7 @@ export type TryEnclosure = (
 /** An isolation whose trial has succeeded. */
 export interface FoundIsolation {
   readonly enclose: Enclose;
-  /** As in `OfferedIsolations.overlays`. */
+  /** True if the isolation can use overlays, or the reason why not. See `OfferedIsolations.overlays`. */
   readonly overlay: true | string;
 }
 

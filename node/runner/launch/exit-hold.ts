@@ -3,28 +3,30 @@ import { constants, cpus } from 'node:os';
 import type { ProcessExit } from './launcher.ts';
 
 /**
- * A machine that shuts down sends TERM to its processes one after another, and a job can answer that with any exit code.
- * So an exit is held back until the same TERM would have reached the runner.
+ * A machine that shuts down sends TERM to its processes one after another, and a job can answer that with any exit
+ * code. So an exit is held back until the same TERM would have reached the runner.
  */
 
 const LONGEST_HOLD_MS = 300;
 /** A shorter process without a handler for TERM is held only until the runner has handled its pending signals. */
 const SHORT_RUN_MS = 20;
-/** Any other is held for this share of its duration. */
+/** The fraction of its duration for which any other process is held. */
 const HOLD_SHARE = 0.02;
 /** Reading the handlers of a process takes about 2 % of this time. */
 const EXAMINED_RUN_MS = 3;
 /**
- * The pauses between checks of the load double. Compilers handle TERM, so in a build on a busy machine every exit is held,
- * and checks at the first interval would take most of the runner's processor time.
+ * The first and the longest pause between checks of the load; the pauses double. Compilers handle TERM, so in a build
+ * on a busy machine every exit is held, and checks at the first interval would take most of the runner's processor
+ * time.
  */
 const CHECK_MS = { first: 2, most: 32 };
+/** The exit code with which a shell reports that TERM has ended a command. */
 const TERMINATED_SHELL = 143;
 
 export interface HoldOptions {
-  /** `jobsFirst`: this machine is known to signal jobs well before their runner. */
+  /** Set if this machine is known to signal jobs well before their runner. */
   readonly signalOrder?: 'jobsFirst' | undefined;
-  /** Whether processes are waiting for a processor. The sender of the signals may be among them. */
+  /** Returns whether processes are waiting for a processor. The sender of the signals may be among them. */
   readonly isOverloaded?: () => boolean;
 }
 
@@ -46,27 +48,35 @@ export function holdExit(exit: ProcessExit, ranMs: number, options: HoldOptions,
   else setTimeout(check, Math.min(ranMs * HOLD_SHARE, LONGEST_HOLD_MS));
 }
 
-/** @param pid of a child that has exited, and is not reaped yet */
+/**
+ * Returns whether a process had a handler for TERM.
+ * @param pid a child that has exited, and is not reaped yet
+ */
 export function hadTermHandler(pid: number, ranMs: number): boolean {
   if (ranMs < EXAMINED_RUN_MS) return false;
   try {
-    // Field 34 of proc(5), `sigcatch`.
+    // The mask of caught signals is field 34 of proc(5), `sigcatch`.
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     const caught = Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[31]);
     return (caught & (1 << (constants.signals.SIGTERM - 1))) !== 0;
   } catch {
+    // Without this information, the process counts as one that has no handler.
     return false;
   }
 }
 
 let processors: number | undefined;
 
-/** False on systems that do not report it. Both numbers are those of the host, also in a container. */
+/**
+ * Returns whether more processes are runnable than there are processors. Both numbers are those of the host, even in a
+ * container.
+ */
 function hasWaitingProcesses(): boolean {
   try {
     const runnable = Number(/(\d+)\//.exec(readFileSync('/proc/loadavg', 'latin1'))?.[1]);
     return runnable > (processors ??= cpus().length);
   } catch {
+    // A system that does not report its load counts as not overloaded.
     return false;
   }
 }

@@ -28,8 +28,8 @@ grep -E '^(Uid|Cap|NoNewPrivs|Seccomp|SigBlk)' /proc/self/status
 readlink /proc/self/ns/{${Object.keys(NAMESPACES).join(',')}}`;
 
 /**
- * Follows `PROBE` in a job with the lower layer of `makeLowerLayer`. Where `mv` cannot rename a folder it copies it, which
- * the second name of a file reveals.
+ * The script that follows `PROBE` in a job with the lower layer of `makeLowerLayer`. Where `mv` cannot rename a folder
+ * it copies it, which the second name of a file reveals.
  */
 const OVERLAY_PROBE = `
 cd ${ISOLATED_PATHS.work}
@@ -40,11 +40,11 @@ fact replaces eval 'rm -r replaced && mkdir replaced && test ! -e replaced/input
 export interface Trial {
   readonly isolation: 'sandbox' | 'image';
   readonly enclose: Enclose;
-  /** Those that the job may have, as a set of bits. */
+  /** The capabilities that the job may have, as a set of bits. */
   readonly capabilities: bigint;
-  /** @param folder for the files of the image */
+  /** Creates the images of the trial, with their files in `folder`. */
   readonly images?: (folder: string) => NonNullable<TrialJob['images']>;
-  /** One of the jobs has kept inputs. Default: none has. */
+  /** Set if one of the trial's jobs has kept inputs. */
   readonly hasOverlay?: true;
 }
 
@@ -105,7 +105,9 @@ export async function tryPromises(tryEnclosure: TryEnclosure, trial: Trial): Pro
   return null;
 }
 
-/** Any user may change its folders, so that it need not be known as whom the job runs. */
+/**
+ * Creates the kept inputs of a trial. Any user may change their folders, so it does not matter as whom the job runs.
+ */
 function makeLowerLayer(parent: string): string {
   const layer = `${parent}/inputs`;
   for (const folder of [`${layer}/renamed`, `${layer}/replaced`]) {
@@ -117,7 +119,7 @@ function makeLowerLayer(parent: string): string {
   return layer;
 }
 
-/** A promise holds only if the output of `PROBE` shows that it does. */
+/** Returns a description of each broken promise. A promise holds only if the output of `PROBE` shows that it does. */
 export function brokenPromises(
   output: string,
   { isolation, capabilities }: Pick<Trial, 'isolation' | 'capabilities'>,
@@ -148,7 +150,7 @@ export function brokenPromises(
   return promises.flatMap(([holds, otherwise]) => (holds ? [] : otherwise));
 }
 
-/** @returns the port, on the loopback interface */
+/** Opens a port on the loopback interface, and returns its number. */
 async function listen(servers: DisposableStack): Promise<number> {
   const server = createServer((socket) => socket.destroy());
   servers.defer(() => void server.close());

@@ -9,7 +9,10 @@ type UserVariables = Readonly<Record<string, string>>;
 
 const ownUser = userVariables();
 
-/** Empty when the system does not know the user, as in containers that run with any number as user. */
+/**
+ * Returns the variables that name this process's user. There are none if the system does not know the user, as in
+ * containers that run with an arbitrary uid.
+ */
 function userVariables(): UserVariables {
   try {
     const { username } = userInfo();
@@ -32,7 +35,7 @@ export function jobEnvironment(
     HOME: layout.work,
     TMPDIR: layout.tmp,
     LANG: 'C.UTF-8',
-    // As cron does it: the account of a service may have a shell that only refuses.
+    // The shell is fixed, as in cron, because the account of a service may have one that refuses to run.
     SHELL: '/bin/sh',
     ...user,
     ...ownVariables(assignment),
@@ -53,7 +56,7 @@ export function withCommandLine(env: Record<string, string>, folder: string | un
   return { ...env, PATH: path === '' ? bin : `${path}:${bin}` };
 }
 
-/** The variables of a job that do not depend on where it runs. */
+/** Returns the variables of a job that do not depend on where it runs. */
 export function ownVariables(assignment: Assignment): Record<string, string> {
   const { spec, secrets, env, job, attempt } = assignment;
   if (spec.baseEnv === 'none') return { ...spec.env, ...secrets };

@@ -5,45 +5,50 @@ import type { Assignment } from '../protocol/ports.ts';
 
 /** The processes of one attempt: the first one, which the launcher starts, and all that descend from it. */
 export interface JobProcesses {
-  /** Their control group, which says how much they may use: its folders by the paths where programs look for them. */
+  /** The folders of the attempt's control group, by the paths where programs look for their limits. */
   readonly groups: ReadonlyMap<string, string>;
   /**
-   * Creates a control group inside theirs, which a container may manage. Called before `start`; absent without groups.
+   * Creates a control group that a container may manage, inside that of the attempt. It must be called before `start`,
+   * and is absent where jobs have no groups.
    * @throws a system error
    */
   readonly delegateGroup?: (name: string) => DelegatedGroup;
-  /** Calls `launch`, and the first process, which it starts, belongs to the attempt from the beginning. */
+  /** Calls `launch` so that the first process, which it starts, belongs to the attempt from the beginning. */
   start<Result>(launch: () => Result): Result;
   /** Changes what the launcher starts for a further process, so that it belongs to the attempt as well. */
   join(request: EnteringRequest): EnteringRequest;
-  /** @param first the pid of the first process, which may have ended */
+  /**
+   * Sends a signal to all processes.
+   * @param first the pid of the first process, which may have ended
+   */
   signal(first: number, name: NodeJS.Signals): void;
-  /** Absent where a control group measures them. */
+  /** Returns all processes. It is absent where a control group measures them. */
   list?(first: number): readonly number[];
-  /** Whether others are left after the first one has ended and was reaped. */
+  /** Returns whether other processes are left after the first one has ended and was reaped. */
   hasSurvivors(first: number): boolean;
   /** Called once the attempt has ended. Returns what is known of all its processes together. */
   close(): ProcessesReport;
 }
 
-/** Paths of `cgroup.procs` files. */
+/** The `cgroup.procs` files through which a process enters and leaves a container's own control group. */
 export interface DelegatedGroup {
-  /** Those of the group, one for each hierarchy. */
+  /** The files of the delegated group, one for each hierarchy. */
   readonly enter: readonly string[];
-  /** That of the other processes of the attempt. */
+  /** The file of the group that has the other processes of the attempt. */
   readonly leave: string;
 }
 
+/** What is known about all processes of an attempt together, once they have ended. */
 export interface ProcessesReport {
-  /** Null where the system does not measure it. */
+  /** What the processes have used, or null where the system does not measure it. */
   readonly used: CombinedUsage | null;
-  /** Processes were killed for lack of memory. Null: none, or this is unknown. */
+  /** The details if processes were killed for lack of memory. It is null if none were, or if that is unknown. */
   readonly outOfMemory: OutOfMemory | null;
-  /** Those of their limits that did not hold. Default: none. */
+  /** The limits of the attempt that did not hold, if any. */
   readonly unenforced?: readonly LimitName[];
 }
 
-/** Null: the system does not measure it. */
+/** What all processes of an attempt have used. A field is null if the system does not measure it. */
 export interface CombinedUsage {
   readonly cpuUserMs: number | null;
   readonly cpuSystemMs: number | null;
@@ -53,20 +58,23 @@ export interface CombinedUsage {
 }
 
 export interface OutOfMemory {
-  /** Null when it is unknown. */
+  /** The highest memory use, or null if it is unknown. */
   readonly peakBytes: number | null;
-  /** Null: the attempt has not reached a limit of its own, but its machine had no memory left. */
+  /** The limit that the attempt has reached, or null if its machine had no memory left instead. */
   readonly limitBytes: number | null;
-  /** `joined`: others have joined the attempt, and it is unknown whether one of these was killed. */
+  /** With `joined`, further processes have joined the attempt, and the killed one may be among them. */
   readonly processes: 'own' | 'joined';
 }
 
 export interface JobProcessesFactory {
-  /** @throws a system error if the machine cannot keep the processes of another attempt together */
+  /**
+   * Creates the means to keep the processes of one attempt together.
+   * @throws a system error if the machine cannot do that for another attempt
+   */
   create(assignment: Pick<Assignment, 'limits'>, layout: Pick<AttemptLayout, 'root'>): JobProcesses;
   /** Called when a node has connected, which may have been restarted. */
   nodeConnected?(): void;
-  /** Called several times per second. */
+  /** Does periodic work, and is called several times per second. */
   check(): void;
   /** Called before this process exits. Waits a moment for killed processes to end. */
   close(): Promise<void>;

@@ -19,7 +19,10 @@ export function notExecutable(command: string): AttemptEnd {
   return failed(NOT_EXECUTABLE, `not executable: ${shortened(command)}`);
 }
 
-/** Translates the system error for a command that exists: the fault of the command or of this machine. */
+/**
+ * Returns the end for a system error at the start of an existing command. Either the command or this machine is at
+ * fault.
+ */
 export function launchFailed(code: string, command: string): AttemptEnd {
   switch (code) {
     case 'ENOENT':
@@ -42,22 +45,27 @@ export function launchFailed(code: string, command: string): AttemptEnd {
   }
 }
 
-/** Processes are lacking. */
+/** The error code with which the system refuses to create another process. */
 const NO_PROCESS = 'EAGAIN';
 
-/** A fault of this machine that keeps it from starting any job. The cluster gives it none until it can. */
+/**
+ * Returns the end for a fault that keeps this machine from starting any job. The cluster gives it none until it can.
+ */
 export function machineUnable(what: string, cause?: unknown): AttemptEnd {
   return { ...machineFailed(what, cause), causedBy: 'machine' };
 }
 
-/** A resource that only this job needs could not be prepared. The job is retried with backoff. */
+/**
+ * Returns the end for a resource that only this job needs, and that could not be prepared. The job is retried with
+ * backoff.
+ */
 export function preparationFailed(reason: string): AttemptEnd {
   return { ...machineFailed(reason), causedBy: 'preparation' };
 }
 
 /**
- * A fault of this machine, such as a lack of processes, memory, file descriptors or disk space; another machine may
- * succeed.
+ * Returns the end for a fault of this machine, such as a lack of processes, memory, file descriptors or disk space.
+ * Another machine may succeed.
  */
 export function machineFailed(what: string, cause?: unknown): AttemptEnd {
   const reason = cause === undefined ? what : `${what}: ${systemCode(cause)}`;
@@ -66,6 +74,7 @@ export function machineFailed(what: string, cause?: unknown): AttemptEnd {
   return code === NO_PROCESS || SHORTAGES.has(code) ? { ...end, causedBy: 'machine' } : end;
 }
 
+/** Returns the end for a failure that counts against the job, not against its machine. */
 export function failed(exitCode: number | null, reason: string): AttemptEnd {
   return { outcome: 'failed', exitCode, signal: null, reason, usage: null };
 }

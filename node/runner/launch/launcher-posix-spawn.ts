@@ -27,11 +27,13 @@ import { adoptOrphans, leaveOrphans } from './orphans.ts';
 
 const { O_APPEND, O_CREAT, O_DIRECTORY, O_RDONLY, O_RDWR, O_WRONLY } = fsConstants;
 
-/** The largest of these structures in glibc has 336 bytes. */
+/** The space for an opaque structure of the C library. The largest of them in glibc has 336 bytes. */
 const STRUCTURE_BYTES = 1024;
 const SIGNAL_SET_BYTES = 128;
 /** The offset of the pid in siginfo_t. */
 const SIGINFO_PID = 16;
+/** The offsets of the fields in `struct rusage`. */
+const RUSAGE = { userTime: 0, systemTime: 16, maxRss: 32 } as const;
 /** SIGCHLD reports exits immediately; this interval finds those whose signal was missed. */
 const SWEEP_MS = 250;
 const SHELL = '/bin/sh';
@@ -46,7 +48,7 @@ export async function createPosixSpawnLauncher(options: { readonly orphans: Orph
   const libc = await loadLibc();
   const allocate = await createAllocator();
   const spawnProcess = createSpawn(libc, allocate);
-  /** The descriptor of the control group for new processes; null for that of this process. */
+  /** The descriptor of the control group for new processes, or null for the group of this process. */
   let group: number | null = null;
   const spawn = (request: LaunchRequest): Spawned => spawnProcess(request, group);
   const { peek, reap } = createReaper(libc, allocate);
@@ -70,7 +72,10 @@ export async function createPosixSpawnLauncher(options: { readonly orphans: Orph
     }
   }
 
-  /** A dead child that belongs to another part of this process hides later ones until it is reaped. */
+  /**
+   * Checks each live process separately. A dead child that belongs to another part of this process hides later ones
+   * until it is reaped.
+   */
   function sweepOneByOne(): void {
     for (const pid of live.keys()) {
       if (peek(P_PID, pid) !== 0) finish(pid);
@@ -93,7 +98,7 @@ export async function createPosixSpawnLauncher(options: { readonly orphans: Orph
     name: 'posixSpawn',
     launch(request, listener) {
       let spawned = spawn(request);
-      // Like execvp: a script without an interpreter line is run by the shell.
+      // As with execvp, a script without an interpreter line is run by the shell.
       if (spawned.errno === osConstants.errno.ENOEXEC) spawned = spawn(throughShell(request));
       if (spawned.errno !== 0) {
         listener.failed(getSystemErrorName(-spawned.errno));
@@ -136,7 +141,8 @@ type Spawn = (request: LaunchRequest, group: number | null) => Spawned;
 
 function createSpawn(libc: Libc, allocate: (size: number) => Memory): Spawn {
   const arena = createArena(allocate);
-  // It applies only to the start itself: the library refuses actions with descriptors above the limit.
+  // The lower limit applies only to the start itself, because the library refuses actions with descriptors above the
+  // limit.
   const withUsualLimit = createOpenFilesLimit(libc, allocate);
   const attributes = createAttributes(libc, allocate, 'open');
   const blocked = createAttributes(libc, allocate, 'blocked');
@@ -185,8 +191,8 @@ function reserve(arena: Arena, ...lists: (readonly string[])[]): void {
 }
 
 /**
- * The order matters: open the files before the change of directory, since their paths may be relative, then close all
- * other descriptors.
+ * Adds the file actions of a request, and returns an error number or 0. The order matters: the files are opened before
+ * the change of directory, since their paths may be relative, and then all other descriptors are closed.
  */
 function addActions(libc: Libc, arena: Arena, actions: bigint, request: LaunchRequest): number {
   const { isTerminal = false, files = [], stdout, stderr, ownOutput, outputEnds = [] } = request;
@@ -224,7 +230,7 @@ function createAttributes(libc: Libc, allocate: (size: number) => Memory, signal
 }
 
 interface Reaper {
-  /** The pid of a dead child, which is not reaped yet; 0 when there is none. */
+  /** Returns the pid of a dead child without reaping it, or 0 if there is none. */
   peek(idType: number, id: number): number;
   reap(pid: number): ProcessExit;
 }
@@ -253,8 +259,8 @@ function readExit(status: number, usage: Buffer): ProcessExit {
     exitCode: signal === 0 ? (status >> 8) & 0xff : null,
     signal: signal === 0 ? null : signalName(signal),
     usage: {
-      cpuUserMs: readMilliseconds(usage, 0),
-      cpuSystemMs: readMilliseconds(usage, 16),
+      cpuUserMs: readMilliseconds(usage, RUSAGE.userTime),
+      cpuSystemMs: readMilliseconds(usage, RUSAGE.systemTime),
       maxRssBytes: readMaxRss(usage),
     },
   };
@@ -264,11 +270,11 @@ function readExit(status: number, usage: Buffer): ProcessExit {
 let ownMaxRss = 0;
 
 /**
- * Null when the value may be that of this process: a child shares its memory until the exec, and Linux includes that in
- * the child's peak.
+ * Returns the peak memory of a child in bytes, or null if the value may be that of this process. A child shares its
+ * parent's memory until the exec, and Linux includes that in the child's peak.
  */
 function readMaxRss(usage: Buffer): number | null {
-  const kibibytes = Number(usage.readBigInt64LE(32));
+  const kibibytes = Number(usage.readBigInt64LE(RUSAGE.maxRss));
   if (kibibytes > ownMaxRss) ownMaxRss = process.resourceUsage().maxRSS;
   return kibibytes > ownMaxRss ? kibibytes * 1024 : null;
 }

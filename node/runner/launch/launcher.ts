@@ -4,27 +4,32 @@ import type { Libc } from '../system/libc.ts';
 export interface LaunchRequest {
   /** A path with a slash: absolute, or relative to `cwd`. */
   readonly executable: string;
-  /** The first element is the name of the program. */
+  /** The arguments, the first of which is the name of the program. */
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly cwd: string;
   /** The file for standard input. */
   readonly stdin: string;
-  /** Created if missing, and appended to. */
+  /** The file for standard output. Like `stderr`, it is created if it is missing, and appended to. */
   readonly stdout: string;
   readonly stderr: string;
-  /** Descriptors of this process for `stdout` and `stderr`. A launcher may pass them on instead of opening the paths. */
+  /**
+   * Descriptors of this process for `stdout` and `stderr`. A launcher may pass them on instead of opening the paths.
+   */
   readonly outputEnds?: readonly (number | undefined)[];
-  /** Whether the three are a terminal, which each of them reads and writes. Default: false. */
+  /**
+   * Whether the three standard streams are a terminal, which is then opened for reading and writing. The default is
+   * false.
+   */
   readonly isTerminal?: boolean;
-  /** Opened for reading as descriptors 3 and up. Default: none. */
+  /** Further files, which are opened for reading as descriptors 3 and up. */
   readonly files?: readonly string[];
   /**
-   * A file for the output of a process that only starts and awaits another. That one finds `stdout` and `stderr` as the
-   * two descriptors after `files`, so that no other process keeps them open.
+   * A file for the output of a process that only starts and awaits another. The other process finds `stdout` and
+   * `stderr` as the two descriptors after `files`, so that no third one keeps them open.
    */
   readonly ownOutput?: string;
-  /** `blocked`: only KILL and STOP reach the process until it unblocks the others. By default all do. */
+  /** Set if only KILL and STOP may reach the process until it unblocks the other signals. */
   readonly signals?: 'blocked';
   /** Replaces `posix_spawn`, for a process that must inherit something from another thread. */
   readonly spawn?: Libc['spawn'];
@@ -37,12 +42,12 @@ export type EnteringRequest = Pick<
 >;
 
 export interface ProcessExit {
-  /** Null when a signal terminated the process. */
+  /** The exit code, or null if a signal terminated the process. */
   readonly exitCode: number | null;
   readonly signal: string | null;
-  /** Null when the launcher cannot measure it. */
+  /** What the process has used, or null if the launcher cannot measure it. */
   readonly usage: Usage | null;
-  /** It had a handler for TERM at its end. Absent: it had none, or that is unknown. */
+  /** Set if the process is known to have had a handler for TERM at its end. */
   readonly handlesTerm?: true;
 }
 
@@ -64,16 +69,19 @@ export interface LaunchListener {
  */
 export interface Launcher {
   readonly name: 'posixSpawn' | 'node';
-  /** @returns the pid, which is also the process group id; null when the start fails and `failed` is called */
+  /**
+   * Starts a process.
+   * @returns the pid, which is also the process group id; null if the start fails and `failed` is called
+   */
   launch(request: LaunchRequest, listener: LaunchListener): number | null;
   /**
-   * Calls `launch`, and the process that it starts is created in a control group of version 2. Absent where the system
-   * cannot do this.
-   * @param folder that of the group
+   * Calls `launch` so that the process that it starts is created in a control group of version 2. It is absent where
+   * the system cannot do this.
+   * @param folder the folder of the group
    * @throws a system error
    */
   readonly inGroup?: <Result>(folder: string, launch: () => Result) => Result;
-  /** Whether processes of ended jobs may still run, as those do that left their process group. */
+  /** Returns whether processes of ended jobs may still run, such as those that have left their process group. */
   leftBehind(): 'nothing' | 'maybe';
   close(): void;
 }

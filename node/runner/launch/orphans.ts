@@ -3,9 +3,9 @@ import { PR_SET_CHILD_SUBREAPER, type Libc } from '../system/libc.ts';
 
 /** How this process handles processes whose parent, a child of this process, has ended. */
 export interface Orphans {
-  /** Whether they become children of this process, which then has to reap them. */
+  /** Whether orphans become children of this process, which then has to reap them. */
   readonly areAdopted: boolean;
-  /** Whether such processes may exist. */
+  /** Returns whether orphans may exist. */
   left(): 'nothing' | 'maybe';
   close(): void;
 }
@@ -14,7 +14,10 @@ export function leaveOrphans(): Orphans {
   return { areAdopted: false, left: () => 'maybe', close() {} };
 }
 
-/** Linux returns the list in parts of less than a page; only the first part is read. */
+/**
+ * The size of one read of the list of children. Linux returns it in parts of less than a page, and only the first is
+ * read.
+ */
 const PAGE_BYTES = 4096;
 /**
  * With at most this many started children, even seven-digit pids fit into the first part, so any additional child is
@@ -23,8 +26,9 @@ const PAGE_BYTES = 4096;
 const STARTED_MAX = 500;
 
 /**
- * Linux reparents orphans to the nearest ancestor that has requested it, when their parent ends and before its exit is
- * reported. So when started children have ended, any other remaining child is an orphan.
+ * Makes this process the parent of its descendants' orphans. Linux reparents orphans to the nearest ancestor that has
+ * requested it, when their parent ends and before its exit is reported. So when the started children have ended, any
+ * other remaining child is an orphan.
  */
 export function adoptOrphans(libc: Pick<Libc, 'prctl'>, started: ReadonlyMap<number, unknown>): Orphans {
   const fd = openChildren();
@@ -50,13 +54,14 @@ export function adoptOrphans(libc: Pick<Libc, 'prctl'>, started: ReadonlyMap<num
 }
 
 /**
- * Null when the kernel does not provide the list. Children are attached to the thread that started them, which here is
- * the main thread.
+ * Opens the list of this process's children, or returns null. Children are attached to the thread that started them,
+ * which here is the main thread.
  */
 function openChildren(): number | null {
   try {
     return openSync(`/proc/self/task/${process.pid}/children`, 'r');
   } catch {
+    // Not every kernel provides the list. Without it, `left` always answers `maybe`.
     return null;
   }
 }

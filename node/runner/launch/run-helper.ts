@@ -3,9 +3,9 @@ import type { Launcher } from './launcher.ts';
 import type { MakeMemoryFile, MemoryFile } from '../system/memory-file.ts';
 
 export interface HelperResult {
-  /** Null if it succeeded. */
+  /** Why the command failed, or null if it succeeded. */
   readonly problem: string | null;
-  /** The beginning of what it wrote, also to its standard error. */
+  /** The beginning of what the command wrote to its standard output and error. */
   readonly output: string;
 }
 

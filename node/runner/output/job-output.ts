@@ -14,11 +14,19 @@ import type { MakePipe, Pipe } from '../system/make-pipe.ts';
 const { O_APPEND, O_CREAT, O_WRONLY } = constants;
 const STREAMS = ['stdout', 'stderr'] as const;
 
-/** The default capacity of a pipe on Linux. All outputs share the buffer, because its contents are written at once. */
+/**
+ * The buffer for reading, which has the default capacity of a pipe on Linux. All outputs share it, because its contents
+ * are written at once.
+ */
 const buffer = Buffer.allocUnsafe(64 * 1024);
-/** The maximum capacity of a pipe unless root has raised it. It limits what is read at once from a job that continues. */
+/**
+ * The maximum capacity of a pipe unless root has raised it. It limits what is read at once from a job that continues.
+ */
 const READ_BYTES_MAX = 1024 * 1024;
-/** Most short jobs end before this delay. Their output is read once at the end, which costs less than waiting for it. */
+/**
+ * The delay before the pipes are watched. Most short jobs end earlier. Their output is read once at the end, which
+ * costs less than waiting for it.
+ */
 const WATCH_DELAY_MS = 50;
 
 export interface JobOutputDependencies {
@@ -37,15 +45,15 @@ interface PipeOwner {
 /** The output of a process that writes elsewhere, such as to a terminal. */
 export interface JoinedOutput {
   write(stream: OutputStream, data: Buffer): void;
-  /** Must be called in the end. */
+  /** Ends this output. It must be called, or the attempt's output counts as still open. */
   end(): void;
 }
 
 /**
- * The outputs of an attempt. It writes into pipes, and their contents are added to the output files. So a job that opens
- * `/dev/stderr` again does not truncate its log, secrets are masked, and the end of the last process that can write is
- * known. A job that writes faster than this process has to wait. If this process dies, the pipes break and the job ends
- * too.
+ * The outputs of an attempt. The job writes into pipes, whose contents are added to the output files. So a job that
+ * opens `/dev/stderr` again does not truncate its log, secrets are masked, and the end of the last process that can
+ * write is known. A job that writes faster than this process has to wait. If this process dies, the pipes break and the
+ * job ends too.
  */
 export class JobOutput {
   /** Where the process writes. */
@@ -56,7 +64,7 @@ export class JobOutput {
 
   /** @throws Fault or a system error */
   constructor({ logger, makePipe }: JobOutputDependencies, layout: AttemptLayout, job: Credentials, owner?: PipeOwner) {
-    // Most short jobs write to at most one output, and many to none.
+    // The masks are created on first use, because most short jobs write to at most one output, and many to none.
     let texts: MaskedTexts | null | undefined;
     const createMask = () => {
       if (texts === undefined) texts = maskedTextsOf(job);
@@ -82,7 +90,7 @@ export class JobOutput {
     return this.#streams.some((stream) => stream.hasWritten);
   }
 
-  /** Called once the process has opened the pipes or failed to start. */
+  /** Must be called once the process has opened the pipes or failed to start. */
   opened(): void {
     for (const stream of this.#streams) stream.pipe.opened();
   }
@@ -97,22 +105,22 @@ export class JobOutput {
     this.drain();
     const joined: JoinedOutput = {
       // Nothing may follow the end of the attempt.
-      write: (name, data) => void (this.#joined.has(joined) && this.#streams[STREAMS.indexOf(name)]?.take(data)),
+      write: (name, data) => void (this.#joined.has(joined) && this.#streams[STREAMS.indexOf(name)]?.append(data)),
       end: () => void this.#joined.delete(joined),
     };
     this.#joined.add(joined);
     return joined;
   }
 
-  /** Copies what was written. @returns whether a process can still write */
+  /** Copies what has been written, and returns whether a process can still write. */
   drain(): 'open' | 'closed' {
     const states = this.#streams.map((stream) => stream.drain());
     return states.includes('open') || this.#joined.size > 0 ? 'open' : 'closed';
   }
 
   /**
-   * Called when the attempt has ended. All its output is in the files when this returns; what remaining processes write
-   * later is not.
+   * Closes the outputs of an attempt that has ended. All its output is in the files when this returns. What remaining
+   * processes write later is lost.
    * @returns why an output is incomplete, or null
    */
   end(): string | null {
@@ -123,9 +131,10 @@ export class JobOutput {
 }
 
 /**
- * A job with the command line, such as every job of a pipeline, is expected to use its token and to get identity tokens
- * with it, and the token of a job with secrets can pass them on. So both kinds of tokens are masked like secrets. Other
- * jobs pay only for a search for their token as it is, which `env` prints.
+ * Returns the texts to mask in a job's output, or null if there are none. A job with the command line, such as every
+ * job of a pipeline, is expected to use its token and to get identity tokens with it. The token of a job with secrets
+ * can pass them on. So for these jobs, both kinds of tokens are masked like secrets. Other jobs pay only for a search
+ * for their literal token, which `env` prints.
  */
 function maskedTextsOf({ secrets = {}, env = {}, commandLine }: Credentials): MaskedTexts | null {
   const values = Object.values(secrets);
@@ -134,7 +143,7 @@ function maskedTextsOf({ secrets = {}, env = {}, commandLine }: Credentials): Ma
   return new MaskedTexts([...values, ...token], [IDENTITY_TOKEN_START]);
 }
 
-interface Places {
+interface StreamEnds {
   readonly name: OutputStream;
   readonly pipe: Pipe;
   readonly file: string;
@@ -146,15 +155,15 @@ class CopiedStream {
   readonly #name: OutputStream;
   readonly #file: string;
   readonly #createMask: () => SecretMask | null;
-  /** Undefined until there is output; null if nothing is masked. */
+  /** The mask, which is undefined until there is output, and null if nothing is masked. */
   #mask: SecretMask | null | undefined;
-  /** The output file; null until there is something to write. */
+  /** The descriptor of the output file, or null until there is something to write. */
   #to: number | null = null;
   #socket: Socket | null = null;
   #isClosed = false;
   #failure: string | null = null;
 
-  constructor(logger: Logger, { name, pipe, file }: Places, createMask: () => SecretMask | null) {
+  constructor(logger: Logger, { name, pipe, file }: StreamEnds, createMask: () => SecretMask | null) {
     this.#logger = logger;
     this.pipe = pipe;
     this.#name = name;
@@ -169,7 +178,7 @@ class CopiedStream {
   watch(): void {
     if (this.#isClosed) return;
     const callback = (length: number): boolean => {
-      this.take(buffer.subarray(0, length));
+      this.append(buffer.subarray(0, length));
       return true;
     };
     const socket = new Socket({ fd: this.pipe.from, readable: true, writable: false, onread: { buffer, callback } });
@@ -187,7 +196,7 @@ class CopiedStream {
         this.#close();
         return 'closed';
       }
-      this.take(buffer.subarray(0, length));
+      this.append(buffer.subarray(0, length));
       read += length;
     }
     return 'open';
@@ -209,7 +218,7 @@ class CopiedStream {
     else this.#socket.destroy();
   }
 
-  take(written: Buffer): void {
+  append(written: Buffer): void {
     if (this.#mask === undefined) this.#mask = this.#createMask();
     this.#write(this.#mask === null ? written : this.#mask.push(written));
   }
@@ -226,7 +235,7 @@ class CopiedStream {
   }
 }
 
-/** Zero when no process has the pipe open; null when nothing was written since the last call. */
+/** Reads without blocking. Returns the number of bytes, 0 if no process has the pipe open, or null if it is empty. */
 function readNow(fd: number, into: Buffer): number | null {
   try {
     return readSync(fd, into);

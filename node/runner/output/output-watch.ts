@@ -9,14 +9,14 @@ export interface OutputWatchOptions {
   readonly layout: AttemptLayout;
   /** The limit of each output. */
   readonly logBytes: number;
-  /** Null or absent: the attempt is never idle. */
+  /** The longest time without output. If it is null or absent, the attempt is never idle. */
   readonly idleTimeoutMs?: number | null;
 }
 
 interface OutputSizes {
   readonly stdout: number;
   readonly stderr: number;
-  /** The sum of both. */
+  /** The sum of both sizes. */
   readonly bytes: number;
   readonly cut: readonly OutputStream[];
 }
@@ -46,7 +46,7 @@ export class OutputWatch {
     try {
       this.#times.note({ at: Date.now(), stdout: sizes.stdout, stderr: sizes.stderr });
     } catch (err) {
-      // Logged at debug level: on a full disk this happens several times per second for each job that writes.
+      // The level is debug, because on a full disk this happens several times per second for each job that writes.
       this.#logger.debug({ err, path: this.#options.layout.root }, 'the time of an output could not be recorded');
     }
     return this.#idle?.look(sizes, performance.now()) ?? 'busy';
@@ -65,7 +65,7 @@ export class OutputWatch {
     };
   }
 
-  /** Null when the sizes could not be read or reduced. */
+  /** Truncates the outputs to their limit. Returns their sizes, or null if they could not be read or truncated. */
   #limit(): OutputSizes | null {
     const { layout, logBytes } = this.#options;
     try {
@@ -79,7 +79,10 @@ export class OutputWatch {
   }
 }
 
-/** The files are open for appending, so the next write continues at the new end without leaving a hole. */
+/**
+ * Truncates both outputs to the limit. They are open for appending, so the next write continues at the new end without
+ * leaving a hole.
+ */
 function limitOutput(layout: AttemptLayout, limitBytes: number): OutputSizes {
   const cut: OutputStream[] = [];
   const sizes = { stdout: 0, stderr: 0 };

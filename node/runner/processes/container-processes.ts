@@ -4,7 +4,7 @@ import type { JobProcesses } from '../launch/job-processes.ts';
 import { signalProcess } from './process-group.ts';
 import { allPidsIfReadable } from './process-identity.ts';
 
-/** The name of an attempt's overlays in the list of mounts. */
+/** Returns the name of an attempt's overlays in the list of mounts. */
 export function mountName(attempt: string): string {
   return `quorate:${attempt}`;
 }
@@ -13,9 +13,9 @@ const START_CHECK_MS = 10;
 
 /** The files that the runtime of a container writes. */
 export interface RuntimeFiles {
-  /** Exists once the runtime has begun to start the container. */
+  /** The runtime's log, which exists once it has begun to start the container. */
   readonly log: string;
-  /** Has the pid of the first process in the container. runc writes it only after that has started. */
+  /** The file with the pid of the container's first process. runc writes it only after that process has started. */
   readonly pid: string;
 }
 
@@ -27,9 +27,9 @@ export interface StopSignal {
 }
 
 /**
- * Signals reach each process in the container of the job once. Its runtime would repeat them for the first one, and the
- * services have to outlast the job. They are killed with the attempt. While the container starts, signals wait, except
- * for KILL.
+ * Returns processes for which a signal reaches each process in the job's container exactly once. The runtime gets none,
+ * because it would repeat the signal for the first process. The services get none, because they have to outlast the
+ * job, and are killed with the attempt. While the container starts, all signals but KILL wait.
  */
 export function jobInContainer(all: JobProcesses, files: RuntimeFiles, stop: StopSignal | null = null): JobProcesses {
   let waiting: NodeJS.Signals[] = [];
@@ -65,7 +65,7 @@ export function jobInContainer(all: JobProcesses, files: RuntimeFiles, stop: Sto
         }, START_CHECK_MS);
       } else signal(first, name);
     },
-    // All end with the first process of the container, for which the first one of the attempt waits.
+    // All processes end with the first one of the container, for which the first process of the attempt waits.
     hasSurvivors: () => false,
     close() {
       stopWaiting();
@@ -80,12 +80,12 @@ function sendStop({ first, others }: StopSignal, firstPid: number, inside: reado
   for (const pid of inside) if (pid !== firstPid) signalProcess(pid, others);
 }
 
-/** Also known while this process cannot open files. */
+/** Returns whether the container is starting. It opens no file, so it also works when descriptors have run out. */
 function isStarting({ log, pid }: RuntimeFiles): boolean {
   return existsSync(log) && !statSync(pid, { throwIfNoEntry: false })?.size;
 }
 
-/** The processes in the same pid namespace; none if the container has not started or its files cannot be read. */
+/** Returns the processes in a container's pid namespace, or none if it has not started or its files cannot be read. */
 function processesInNamespaceOf(pidFile: string): readonly number[] {
   const own = namespaceOf(readTextOrEmpty(pidFile).trim());
   if (own === null || own === namespaceOf('self')) return [];
@@ -96,12 +96,14 @@ function namespaceOf(pid: number | string): string | null {
   try {
     return readlinkSync(`/proc/${pid}/ns/pid`);
   } catch {
+    // The process may have ended, may belong to another user, or may not have started yet.
     return null;
   }
 }
 
 /**
- * Kills the first process of a container, and so all others. It outlives its runtime if that was killed.
+ * Kills the first process of a container, and with it all others. That process outlives its runtime if the runtime was
+ * killed.
  * @param attempt the name of the attempt
  */
 export function killContainer(pidFile: string, attempt: string): void {
@@ -109,12 +111,13 @@ export function killContainer(pidFile: string, attempt: string): void {
     const pid = Number(readFileSync(pidFile, 'utf8'));
     if (attemptOf(pid) === attempt) process.kill(pid, 'SIGKILL');
   } catch {
-    // It was not started or has ended.
+    // The container was not started, or has ended.
   }
 }
 
 /**
- * Whether a process is in the container of an attempt. Neither its working directory nor its environment shows that.
+ * Returns whether a process is in the container of an attempt. Neither its working directory nor its environment shows
+ * that.
  * @param attempts the folder with the folders of attempts
  * @throws a system error when the process has ended
  */

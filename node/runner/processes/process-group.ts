@@ -25,8 +25,8 @@ function send(target: number, signal: NodeJS.Signals | number): void {
 }
 
 /**
- * Whether processes are left in the group of a process that has ended and was reaped. Its pid cannot be in use while
- * there are any; if it is, the group belongs to another process.
+ * Returns whether processes are left in the group of a process that has ended and was reaped. Its pid cannot be reused
+ * while there are any, so if it is in use, the group belongs to another process.
  */
 export function isGroupLeft(group: number): boolean {
   return exists(-group) && !exists(group);

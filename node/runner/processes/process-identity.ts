@@ -26,8 +26,8 @@ export function identifyProcess(pid: number): ProcessIdentity | null {
 const OWN_SHORTAGES = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'EIO']);
 
 /**
- * A zombie counts as dead, whether or not its parent has reaped it. A process that cannot be examined now counts as
- * alive: others end the jobs of a dead runner process.
+ * Returns whether the process is alive. A zombie counts as dead. A process that cannot be examined now counts as alive,
+ * because callers kill the jobs of a runner process that they consider dead.
  */
 export function isAlive(identity: ProcessIdentity): boolean {
   if (process.platform !== 'linux') return startTimeFromPs(identity.pid) === identity.startTime;
@@ -43,11 +43,12 @@ export function readProcessStat(pid: number): ProcessStat | null {
   try {
     return parseStat(readFileSync(`/proc/${pid}/stat`, 'latin1'));
   } catch {
+    // The process may have ended, and other systems than Linux have no /proc.
     return null;
   }
 }
 
-/** Fields 3 to 6 and 22 of proc(5). */
+/** Parses fields 3 to 6 and 22 of a stat file; see proc(5). */
 function parseStat(text: string): ProcessStat {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   return {
@@ -65,7 +66,7 @@ function startTimeFromPs(pid: number): string | null {
 }
 
 /**
- * The pids of all processes; none on other systems than Linux.
+ * Returns the pids of all processes, or none on systems other than Linux.
  * @throws a system error, for example when this process has too many open files
  */
 export function allPids(): readonly number[] {
@@ -73,11 +74,12 @@ export function allPids(): readonly number[] {
   return readdirSync('/proc').flatMap((name) => (/^[1-9]\d*$/.test(name) ? [Number(name)] : []));
 }
 
-/** As `allPids`, but none if they cannot be read. For callers whose errors would end the runner process. */
+/** Returns the pids of all processes like `allPids`, but none if they cannot be read. */
 export function allPidsIfReadable(): readonly number[] {
   try {
     return allPids();
   } catch {
+    // An exception in these callers would end the runner process, and with it all jobs.
     return [];
   }
 }

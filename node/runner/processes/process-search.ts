@@ -13,8 +13,9 @@ const ROUNDS_MAX = 10;
 type Orphans = Pick<Launcher, 'leftBehind'>;
 
 /**
- * For machines without control groups. Finds the processes of an attempt by their process group, and on Linux also those
- * that left it, as daemons do: they descend from the first process, or are orphans that this process has adopted.
+ * Keeps track of processes on machines without control groups. It finds the processes of an attempt by their process
+ * group. On Linux it also finds those that have left the group, as daemons do: they descend from the first process, or
+ * are orphans that this process has adopted.
  */
 export function searchProcesses({ launcher }: { readonly launcher: Orphans }): JobProcessesFactory {
   const firsts = new Set<unknown>();
@@ -84,7 +85,7 @@ class SearchedProcesses implements JobProcesses {
     return { used: null, outOfMemory: null, unenforced: this.#unenforced };
   }
 
-  /** Those outside of the first one's process group. */
+  /** Returns the attempt's processes outside the process group of the first one. */
   #othersOf(first: number): readonly number[] {
     const { found, isReused } = this.#search(first);
     return [...found].flatMap(([pid, { group }]) => (group !== first || isReused ? [pid] : []));
@@ -100,7 +101,7 @@ class SearchedProcesses implements JobProcesses {
     const started = readProcessStat(first)?.parent === process.pid ? [first] : [];
     const found = new Map<number, ProcessStat>();
     const seen = new Set<number>();
-    // This process may have adopted more while it read the others, whose parents have ended since.
+    // The search repeats, because this process may adopt further orphans while it reads its children.
     for (let round = 0; round < ROUNDS_MAX; round += 1) {
       const children = new Set([...started, ...childrenOf(process.pid)]);
       const roots = [...children].filter((pid) => !seen.has(pid) && (pid === first || !this.#firsts.has(pid)));
@@ -131,18 +132,24 @@ function addWithDescendants(
 /** Returns the pids of the children of a process. */
 type ChildrenOf = (pid: number) => readonly number[];
 
-/** Most kernels list the children of a process. Where they do not, all processes are read once. */
+/**
+ * Returns a function that finds the children of a process. Most kernels list them. Where they do not, all processes are
+ * read once.
+ */
 function openProcessTree(): ChildrenOf {
   return existsSync(childrenFile(process.pid, process.pid)) ? listedChildren : searchedChildren();
 }
 
-/** Null for a process that has ended, also if it was not reaped yet. */
+/** Returns the state of a process, or null if it has ended, even if it was not reaped yet. */
 function readLiveProcess(pid: number): ProcessStat | null {
   const stat = readProcessStat(pid);
   return stat === null || stat.state === 'Z' ? null : stat;
 }
 
-/** Children belong to the thread that started them. In this process, the main thread adopts the orphans. */
+/**
+ * Returns the children that the kernel lists for the threads of a process. In this process only the main thread counts,
+ * which adopts the orphans.
+ */
 function listedChildren(pid: number): readonly number[] {
   try {
     const threads = pid === process.pid ? [pid] : readdirSync(`/proc/${pid}/task`);
@@ -169,9 +176,9 @@ function childrenFile(pid: number, thread: number | string): string {
 }
 
 /**
- * Most processes of a job have its folder in their environment or as working directory, unless they deliberately changed
- * both.
- * @param folder that of an attempt, or of all
+ * Returns whether a process belongs to a job in this folder. Most processes of a job have its folder in their
+ * environment or as working directory, unless they deliberately changed both.
+ * @param folder the folder of one attempt, or the folder of all attempts
  */
 export function belongsToFolder(pid: number, folder: string): boolean {
   const mark = `QUORATE_OUTPUTS=${folder}/`;
@@ -181,6 +188,7 @@ export function belongsToFolder(pid: number, folder: string): boolean {
     const environment = readTextOrEmpty(`/proc/${pid}/environ`, 'latin1');
     return environment.startsWith(mark) || environment.includes(`\0${mark}`) || isInContainer(pid, folder);
   } catch {
+    // A process that has ended, or that this user may not examine, cannot be attributed to a job.
     return false;
   }
 }

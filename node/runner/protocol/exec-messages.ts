@@ -7,7 +7,7 @@ export interface TerminalSize {
 }
 
 export interface Terminal extends TerminalSize {
-  /** What its user has, for the variable TERM. */
+  /** The type of the client's terminal, for the variable TERM. */
   readonly type: string;
 }
 
@@ -16,14 +16,14 @@ export interface ExecRequest {
   readonly kind: 'exec';
   readonly key: AttemptKey;
   readonly command: readonly string[];
-  /** Null: the process gets three pipes instead. */
+  /** The terminal of the process, or null if it gets three pipes instead. */
   readonly terminal: Terminal | null;
   readonly role?: ExecRole | undefined;
 }
 
 /**
- * From level 5, instead of an `ExecRequest`: the connection is for a TCP port on the loopback interface of the attempt.
- * The port takes the place of the process in all further messages.
+ * The first message of a connection to a TCP port on the attempt's loopback interface, from level 5 on. The port takes
+ * the place of the process in all further messages.
  */
 export interface PortRequest {
   readonly kind: 'exec';
@@ -37,20 +37,24 @@ export interface ExecConnection {
   closed(): void;
 }
 
-/** The process does the work of the job, whose own command only waits for it. Its output is added to the log of the job. */
+/**
+ * With `job`, the process does the work of the job, whose own command only waits for it. Its output is added to the
+ * job's log.
+ */
 export type ExecRole = 'job';
 
-/** From the client. When the connection ends, so does the process. */
+/** A message from the client to its process. When the connection ends, so does the process. */
 export type ToProcess =
   | { readonly kind: 'input'; readonly data: Uint8Array }
   /** Standard input ends. A terminal has no end. */
   | { readonly kind: 'endOfInput' }
   | { readonly kind: 'resize'; readonly size: TerminalSize };
 
+/** A message to the client about its process. */
 export type FromProcess =
   | { readonly kind: 'started' }
   | { readonly kind: 'output'; readonly stream: 'stdout' | 'stderr'; readonly data: Uint8Array }
-  /** Only from a port: the job has closed its direction, and may still receive input. */
+  /** The job has closed its direction of a connection to a port, and may still receive input. */
   | { readonly kind: 'endOfOutput' }
   /** The last message. `jobEnded`: the process was killed because the job has ended. */
   | {

@@ -2,9 +2,15 @@ import { Packr } from 'msgpackr';
 import { Fault } from '../../../src/base/errors.ts';
 import { PROTOCOL_VERSION } from './messages.ts';
 
-/** A frame: length of the rest (4 bytes, big endian), protocol version (1 byte), msgpack. */
+/**
+ * The size of a frame's header: the length of the rest (4 bytes, big endian) and the protocol version (1 byte). The
+ * body is msgpack.
+ */
 const HEADER_BYTES = 5;
-/** Enough for the largest spec with its environment, and for a long list of held attempts. */
+/**
+ * The maximum size of a body, which is enough for the largest spec with its environment, and for a long list of held
+ * attempts.
+ */
 export const FRAME_BYTES_MAX = 8 * 1024 * 1024;
 
 const packr = new Packr({ useRecords: false });
@@ -24,11 +30,17 @@ export type Decoded<Message> =
   | { readonly kind: 'otherVersion'; readonly version: number };
 
 export interface FrameDecoder<Message> {
-  /** @throws Fault `corrupt`: the connection must be closed */
+  /**
+   * Adds received bytes, and returns the frames that are now complete.
+   * @throws Fault `corrupt`, after which the connection must be closed
+   */
   push(chunk: Buffer): Decoded<Message>[];
 }
 
-/** The sender is the same program, on a socket that only this user can open, so the type of its messages is trusted. */
+/**
+ * Creates a decoder that does not validate messages. The sender is the same program, on a socket that only this user
+ * can open.
+ */
 export function createFrameDecoder<Message>(): FrameDecoder<Message> {
   let pieces: Buffer[] = [];
   let have = 0;

@@ -15,7 +15,7 @@ export interface Assignment {
   readonly job: JobId;
   readonly attempt: number;
   readonly spec: JobSpec;
-  /** Null for no timeout. */
+  /** The maximum running time; null for no limit. */
   readonly timeoutMs: number | null;
   /** The maximum time without new output; null for no limit. */
   readonly idleTimeoutMs: number | null;
@@ -30,57 +30,77 @@ export interface Assignment {
   readonly secrets?: Readonly<Record<string, string>>;
   /** The runner process for which the attempt was scheduled; any other ignores the assignment. */
   readonly incarnation?: Incarnation;
-  /** How the job is separated from its machine. Absent: `process`, also in assignments of earlier versions. */
+  /** How the job is separated from its machine. The default is `process`, also in assignments of earlier versions. */
   readonly isolation?: Isolation;
   /**
-   * The name or number of the user as which the job runs, unless an image decides that. Absent: that of the runner
-   * process, or `nobody` for a sandbox of root.
+   * The name or number of the user as which the job runs, unless an image decides that. The default is the user of the
+   * runner process, or `nobody` for a sandbox of root.
    */
   readonly user?: string;
   /** Folders of the machine that a sandbox sees besides its system, read-only. */
   readonly sandboxPaths?: readonly string[];
   /** What a job with the isolation `image` and its services start from. */
   readonly images?: ContainerImages;
-  /** Absent: `USUAL_LIMITS`, also in assignments of earlier versions. */
+  /** The limits of the attempt. The default is `USUAL_LIMITS`, also in assignments of earlier versions. */
   readonly limits?: AttemptLimits;
   /** A folder on the runner's disk that becomes the job's work folder; when absent, an empty one is created. */
   readonly inputs?: string;
   /**
-   * A folder on the same disk that is mounted below `inputs`, so that the job sees its files but cannot change them. Only
-   * for an isolation that `OfferedIsolations.overlays` names.
+   * A folder on the same disk that is mounted below `inputs`, so that the job sees its files but cannot change them. It
+   * is allowed only for an isolation that `OfferedIsolations.overlays` names.
    */
   readonly keptInputs?: string;
-  /** A folder with `bin/quorate` and all that this needs, for the PATH of the job. Absent: it gets no such command. */
+  /**
+   * A folder with `bin/quorate` and all that this needs, for the PATH of the job. Without it, the job gets no such
+   * command.
+   */
   readonly commandLine?: string;
   /**
-   * The node reads nothing but the log and the entries of QUORATE_OUTPUTS from its folder. If there are none, the folder
-   * is given up at the end. Set from level 3 of the cluster on, because earlier versions would not find the outcome.
+   * Set if the node reads nothing from the attempt's folder but the log and the entries of QUORATE_OUTPUTS. If there
+   * are none, the folder is given up at the end. It is set only from level 3 on, because earlier versions would not
+   * find the outcome.
    */
   readonly leavesNothing?: true;
-  /** The attempt starts when these are free, and gets their variables. */
+  /** The devices that the attempt needs. It starts when they are free, and gets their variables. */
   readonly devices?: readonly DeviceRequest[];
-  /** `Device.cdi` of the GPUs among them, once the runner process has chosen. Absent: a container gets any GPUs. */
+  /**
+   * The `Device.cdi` values of the GPUs that the runner process has chosen. If it is absent, a container gets any GPUs.
+   */
   readonly gpus?: readonly (string | number)[];
-  /** The Android devices among the chosen ones. Absent: there are none. */
+  /** The Android devices that the runner process has chosen. It is absent if there are none. */
   readonly android?: readonly Device[];
-  /** The port of the machine's loopback interface that leads to them, once the runner process has opened it. */
+  /**
+   * The port on the machine's loopback interface that leads to the Android devices, once the runner process has opened
+   * it.
+   */
   readonly adbPort?: number;
 }
 
-/** The ways to run jobs on a machine. One that is in neither field is still being tried. */
+/**
+ * The ways to run jobs on a machine. An isolation that is in neither `isolations` nor `missing` is still being tried.
+ */
 export interface OfferedIsolations {
   readonly isolations: readonly Isolation[];
-  /** What is missing for the others. */
+  /** What is missing for each unavailable isolation. */
   readonly missing: Readonly<Partial<Record<Isolation, string>>>;
-  /** True for those that can mount `Assignment.keptInputs`, and otherwise why not. Absent before version 0.5. */
+  /**
+   * For each isolation, true if it can mount `Assignment.keptInputs`, and otherwise the reason. It is absent before
+   * version 0.5.
+   */
   readonly overlays?: Readonly<Partial<Record<Isolation, true | string>>>;
-  /** Which limits of jobs do not hold in any of them, and why. Absent: all hold. */
+  /** Which limits of jobs do not hold in any isolation, and why. It is absent if all hold. */
   readonly unenforced?: string;
-  /** `hardwareOf` the devices of the kind `android` that attempts hold. Each change is reported. Absent: none. */
+  /**
+   * The hardware ids (`hardwareOf`) of the devices of the kind `android` that attempts hold, if any. Each change is
+   * reported.
+   */
   readonly heldAndroid?: readonly string[];
 }
 
-/** A start is reported before its end. It is omitted when the end follows soon, since that contains the start time. */
+/**
+ * What the node learns from its runner process. A start is reported before its end. It is omitted when the end follows
+ * soon, since the end contains the start time.
+ */
 export type RunnerEvent =
   | (AttemptKey & { readonly kind: 'started'; readonly at: Timestamp })
   | (AttemptKey & {
@@ -98,7 +118,10 @@ export type RunnerEvent =
    * of a predecessor for which the attempt has waited too long.
    */
   | (AttemptKey & { readonly kind: 'withdrawn' })
-  /** Trying the ways to run jobs may take longer than `connect`. Repeated when the runner process is connected again. */
+  /**
+   * The isolations that are available, since trying them may take longer than `connect`. The event is repeated when the
+   * runner process is connected again.
+   */
   | (OfferedIsolations & { readonly kind: 'offers' })
   /** The runner process has received TERM from another process than this one, and is ending its jobs. */
   | { readonly kind: 'terminated'; readonly incarnation: Incarnation }
@@ -124,10 +147,11 @@ export interface RunnerSupervisor {
     }
   >;
   /**
-   * Idempotent by (job, attempt), even after the attempt has ended. Starts between a `gone` and the next connection are
-   * dropped, since they were meant for the previous runner process.
-   * @param after from `FEATURES.runnerSuccessors` on: the attempt waits in the runner process until the process of
-   * that one has run and ended, or until this is called without `after`. It must have no inputs and no devices.
+   * Starts an attempt. The call is idempotent by (job, attempt), even after the attempt has ended. Starts between a
+   * `gone` and the next connection are dropped, since they were meant for the previous runner process.
+   * @param after the predecessor, from `FEATURES.runnerSuccessors` on. The attempt waits in the runner process until
+   * the predecessor's process has run and ended, or until this is called without `after`. It must have no inputs and no
+   * devices.
    * @throws Fault `runnerUnavailable` before the first connection
    */
   start(assignment: Assignment, after?: AttemptKey): void;
@@ -139,14 +163,14 @@ export interface RunnerSupervisor {
    * @param graceMs by default that of the runner
    */
   stop(attempt: AttemptKey, why: 'cancelled' | 'lost', graceMs?: number): void;
-  /** Whether the runner process was given this attempt and has not reported its end. */
+  /** Returns whether the runner process was given this attempt and has not reported its end. */
   mayHaveStarted(attempt: AttemptKey): boolean;
-  /** Call this when the end is committed: the runner drops the outcome. It keeps the log, at most for `keepMs`. */
+  /** Lets the runner drop the outcome of an attempt whose end is committed. It keeps the log, at most for `keepMs`. */
   forget(attempt: AttemptKey, keepMs?: number): void;
   /**
-   * The runner stops all jobs as lost unless this is called again within `ms`; null removes the limit (for a single
-   * node). There is no limit before the first call. After the time has expired, jobs that start before the next call
-   * are stopped too.
+   * Renews the lease. The runner stops all jobs as lost unless this is called again within `ms`. Null removes the
+   * limit, for a single node, and there is no limit before the first call. After the time has expired, jobs that start
+   * before the next call are stopped too.
    */
   renew(ms: number | null): void;
   /**
@@ -157,11 +181,11 @@ export interface RunnerSupervisor {
   openExec(request: Omit<ExecRequest, 'kind'> | Omit<PortRequest, 'kind'>): Duplex;
   /** The highest level of a cluster whose jobs the connected runner process can run; 0 while there is none. */
   readonly level: number;
-  /** Each end is reported at least once, until `forget` is called. */
+  /** Adds a listener for events. Each end is reported at least once, until `forget` is called. */
   onEvent(listener: (event: RunnerEvent) => void): void;
   /**
-   * `keep`: jobs and the runner process continue, and the next node process takes them over. `killJobs`: jobs get their
-   * grace period, and their ends are reported as events before this resolves.
+   * Closes the connection. With `keep`, the jobs and the runner process continue, and the next node process takes them
+   * over. With `killJobs`, the jobs get their grace period, and their ends are reported as events before this resolves.
    */
   close(mode: 'keep' | 'killJobs'): Promise<void>;
 }
@@ -173,8 +197,8 @@ export interface LogOffsets {
 }
 
 /**
- * `offset` is the position of the piece in its output. It is lower than the end of the previous piece when the job has
- * truncated its file.
+ * A piece of a log. `offset` is its position in its output, which is lower than the end of the previous piece if the
+ * job has truncated its file.
  */
 export interface LogPiece extends LogEvent {
   readonly offset: number;
@@ -183,7 +207,7 @@ export interface LogPiece extends LogEvent {
 export interface LogQuery {
   readonly stream: 'stdout' | 'stderr' | 'both';
   readonly follow: boolean;
-  /** Number of lines from the end of each output. */
+  /** The number of lines to read from the end of each output, or null for all. */
   readonly tail: number | null;
   /** Where to start, instead of `tail`. */
   readonly from?: LogOffsets;
@@ -192,13 +216,16 @@ export interface LogQuery {
 /** Reads an attempt's output from this machine's disk, whether or not the runner process is alive. */
 export interface LogReader {
   /**
-   * With `follow`, the stream ends once the attempt has ended and everything was read.
+   * Reads the output of an attempt. With `follow`, the stream ends once the attempt has ended and everything was read.
    * @throws Fault `logUnavailable` when this machine has no such attempt
    */
   read(attempt: AttemptKey, query: LogQuery, signal: AbortSignal): AsyncIterable<LogPiece>;
-  /** The current size of each output; 0 when it is not on this machine. */
+  /** Returns the current size of each output, which is 0 if it is not on this machine. */
   sizes(attempt: AttemptKey): LogOffsets;
-  /** The positions at which the last lines of each output start. @throws Fault `logUnavailable` */
+  /**
+   * Returns the positions at which the last lines of each output start.
+   * @throws Fault `logUnavailable`
+   */
   tail(attempt: AttemptKey, lines: number): Promise<LogOffsets>;
 }
 
@@ -207,28 +234,30 @@ export interface ContainerImage {
   readonly id: string;
   /** The folders of its layers, the topmost first. */
   readonly layers: readonly string[];
-  /** `NAME=VALUE` each. */
+  /** The image's variables, each as `NAME=VALUE`. */
   readonly env: readonly string[];
   readonly entrypoint: readonly string[];
   readonly command: readonly string[];
-  /** As in a Dockerfile: a name or number, possibly with `:GROUP`. Empty: root. */
+  /** The user as in a Dockerfile: a name or number, possibly with `:GROUP`. It is empty for root. */
   readonly user: string;
-  /** Empty if the image has none. */
+  /** The working directory, which is empty if the image has none. */
   readonly workdir: string;
-  /** The TCP ports that it declares. */
+  /** The TCP ports that the image declares. */
   readonly ports: readonly number[];
-  /** The paths that it declares as volumes. Default: none. */
+  /** The paths that the image declares as volumes, if any. */
   readonly volumes?: readonly string[];
-  /** A name or number, as in a Dockerfile. Empty or left out: TERM. */
+  /**
+   * The name or number of the signal that stops the container, as in a Dockerfile. If it is empty or absent, TERM does.
+   */
   readonly stopSignal?: string;
-  /** The names of the fields of its configuration that are set, but have no effect on jobs. Default: none. */
+  /** The names of the fields of the image's configuration that are set, but have no effect on jobs. */
   readonly ignored?: readonly string[];
 }
 
 export interface ContainerImages {
   readonly job: ContainerImage;
-  /** In the order of the spec. */
+  /** The images of the services, in the order of the spec. */
   readonly services: readonly ContainerImage[];
-  /** For `spec.helper`. Absent: the job runs without its helper. */
+  /** The image for `spec.helper`. If it is absent, the job runs without its helper. */
   readonly helper?: ContainerImage;
 }

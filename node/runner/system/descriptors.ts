@@ -8,9 +8,9 @@ const FILES_TRIES = 100;
 const FILES_PAUSE_MS = 5;
 
 /**
- * Closes file descriptors that this process inherited, so that jobs do not inherit them in turn. Everything that
- * Node.js opens is marked close-on-exec, so any other descriptor was inherited. This is not needed on macOS, where
- * libuv passes no descriptors on.
+ * Closes the file descriptors that this process inherited, so that jobs do not inherit them in turn, and returns their
+ * number. Everything that Node.js opens is marked close-on-exec, so any other descriptor was inherited. This is not
+ * needed on macOS, where libuv passes no descriptors on.
  */
 export function closeInheritedDescriptors(): number {
   if (process.platform !== 'linux') return 0;
@@ -26,14 +26,15 @@ function isCloseOnExec(fd: number): boolean {
     const flags = /^flags:\s*([0-7]+)$/m.exec(readFileSync(`/proc/self/fdinfo/${fd}`, 'latin1'))?.[1];
     return flags === undefined || (Number.parseInt(flags, 8) & O_CLOEXEC) !== 0;
   } catch {
+    // The descriptor is no longer open, like the one with which the list was read.
     return true;
   }
 }
 
 /**
- * Node.js raises its own soft limit for open files to the hard one, and processes inherit it. Returns a function that
- * starts a process with the usual soft limit, which the process may raise. It lowers the limit of this process for that
- * moment, which affects only files that other threads open while more than a thousand are open.
+ * Returns a function that starts a process with the usual soft limit for open files, which the process may raise.
+ * Node.js raises its own soft limit to the hard one, and processes would inherit that. The function lowers the limit of
+ * this process for a moment, which affects only files that other threads open while more than a thousand are open.
  */
 export function createOpenFilesLimit(
   libc: Pick<Libc, 'getLimit' | 'setLimit'>,
@@ -55,7 +56,10 @@ export function createOpenFilesLimit(
   };
 }
 
-/** For other threads, which can open few files while `createOpenFilesLimit` starts a process. */
+/**
+ * Repeats an action that fails with EMFILE. Other threads need this, because they can open few files while
+ * `createOpenFilesLimit` starts a process.
+ */
 export function retryOnEmfile<Result>(action: () => Result): Result {
   for (let tries = 1; ; tries += 1) {
     try {

@@ -11,9 +11,12 @@ export interface Libc {
   addOpen(actions: bigint, fd: number, path: bigint, flags: number, mode: number): number;
   addDuplicate(actions: bigint, fd: number, to: number): number;
   addChdir(actions: bigint, path: bigint): number;
-  /** Null when the library is too old. Everything that Node.js opens is closed on exec anyway. */
+  /**
+   * The action that closes all higher descriptors, or null if the library is too old. Everything that Node.js opens is
+   * closed on exec anyway.
+   */
   readonly addCloseFrom: ((actions: bigint, fd: number) => number) | null;
-  /** Null when the library is too old: glibc has it since 2.39. */
+  /** The attribute that selects a control group, or null if the library is too old. glibc has it since 2.39. */
   readonly setControlGroup: ((attributes: bigint, fd: number) => number) | null;
   initAttributes(attributes: bigint): number;
   setFlags(attributes: bigint, flags: number): number;
@@ -22,12 +25,12 @@ export interface Libc {
   waitid(idType: number, id: number, info: bigint, options: number): number;
   wait4(pid: number, status: bigint, options: number, usage: bigint): number;
   prctl(option: number, argument: bigint): number;
-  /** A limit is two 64-bit numbers: the soft and the hard one. */
+  /** Reads a limit, which is two 64-bit numbers: the soft and the hard one. */
   getLimit(resource: number, limit: bigint): number;
   setLimit(resource: number, limit: bigint): number;
   /** Writes the descriptors of both ends as two 32-bit numbers. */
   pipe(ends: bigint, flags: number): number;
-  /** The argument is a pointer. */
+  /** Calls `ioctl` with a pointer as its argument. */
   ioctl(fd: number, request: bigint, argument: bigint): number;
   setNamespace(fd: number, type: number): number;
   setPriority(which: number, id: number, niceness: number): number;
@@ -52,7 +55,10 @@ export const O_CLOEXEC = 0o2000000;
 export const PRIO_PGRP = 1;
 export const PR_SET_CHILD_SUBREAPER = 36;
 
-/** @throws Error when this version of Node.js has no ffi */
+/**
+ * Returns the symbols that are already part of this process.
+ * @throws Error when this version of Node.js has no ffi
+ */
 export async function loadLibrary(): Promise<DynamicLibrary> {
   if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch)) {
     throw new Error(`no bindings for ${process.platform} on ${process.arch}`);
@@ -104,11 +110,12 @@ export async function loadLibc(): Promise<Libc> {
   };
 }
 
-/** Null when the library does not have the function. */
+/** Returns a function that only newer libraries have, or null. */
 function loadNewer(library: DynamicLibrary, name: string): ((structure: bigint, fd: number) => number) | null {
   try {
     return library.getFunction(name, { return: 'i32', arguments: ['pointer', 'i32'] });
   } catch {
+    // `getFunction` throws if the library lacks the symbol.
     return null;
   }
 }

@@ -17,12 +17,16 @@ export interface Pipe {
   opened(): void;
 }
 
-/** @param name a path that is free, for systems where a pipe needs one @throws Fault or a system error */
+/**
+ * Creates a pipe for the output of a process.
+ * @param name an unused path, for systems where a pipe needs one
+ * @throws Fault or a system error
+ */
 export type MakePipe = (name: string) => Pipe;
 
 /**
- * Node.js has no function for this. Uses the C library, or the program `mkfifo` where the library is not available and
- * other child processes do no harm.
+ * Chooses how pipes are created, for which Node.js has no function. It uses the C library, or the program `mkfifo`
+ * where the library is not available and other child processes do no harm.
  */
 export async function chooseMakePipe(): Promise<MakePipe> {
   try {
@@ -48,11 +52,11 @@ export interface InputPipe {
   /** The end to write to. Writing does not block. The caller closes it. */
   readonly to: number;
   readonly path: string;
-  /** As for `Pipe`. */
+  /** Must be called once the process has opened the pipe or failed to start. */
   opened(): void;
 }
 
-/** As `MakePipe`. */
+/** Creates a pipe for the input of a process. See `MakePipe`. */
 export type MakeInputPipe = (name: string) => InputPipe;
 
 export async function chooseMakeInputPipe(): Promise<MakeInputPipe> {

@@ -9,9 +9,12 @@ const READ_BYTES_MAX = 16 * 1024;
 export interface MemoryFile {
   /** The path at which a started process opens it, until `close` is called. */
   readonly path: string;
-  /** The beginning of what it contains. Does not open it, which a process with too many open files could not. */
+  /**
+   * Returns the beginning of the content. It does not open the file, which a process with too many open files could
+   * not.
+   */
   read(): string;
-  /** May be called again. */
+  /** Closes the file. It may be called repeatedly. */
   close(): void;
 }
 

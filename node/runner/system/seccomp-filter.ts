@@ -2,7 +2,7 @@
 
 export type Instruction = readonly [code: number, jumpTrue: number, jumpFalse: number, value: number];
 
-/** What a filter can decide. The error number of `REFUSE` is added to it. */
+/** The decisions of a filter. An error number is added to `REFUSE`. */
 export const ALLOW = 0x7fff0000;
 export const NOTIFY = 0x7fc00000;
 export const REFUSE = 0x00050000;
@@ -24,7 +24,7 @@ const RETURN = 0x06;
 
 export const INSTRUCTION_BYTES = 8;
 
-/** An array of `struct sock_filter`. */
+/** Encodes a program as an array of `struct sock_filter`. */
 export function encodeFilter(program: readonly Instruction[]): Uint8Array {
   const bytes = Buffer.alloc(program.length * INSTRUCTION_BYTES);
   program.forEach(([code, jumpTrue, jumpFalse, value], index) => {
@@ -51,6 +51,7 @@ export function unless(condition: number, value: number): Instruction {
   return [condition, 0, 1, value];
 }
 
+/** Returns the instruction that ends the filter with this decision. */
 export function give(result: number): Instruction {
   return [RETURN, 0, 0, result];
 }
