@@ -11,7 +11,7 @@ import { encodeLogPiece, OPEN } from './p2p/open-messages.ts';
 import type { Replica } from './replica/replica.ts';
 import type { Services } from './services.ts';
 
-/** Registers the handlers for all that other nodes may ask of this one, apart from consensus. */
+/** Registers the handlers for every request that other nodes may send to this one, apart from consensus. */
 export function answerPeers(member: Foundation, services: Services): void {
   const { replica, network, founding } = member;
   const { membership, logs, execHere, workerAttempts, accessNotes } = services;

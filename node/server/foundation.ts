@@ -32,7 +32,7 @@ import { PREVIOUS_SETTINGS_FILE, type SecretName, SETTINGS_FILE } from './storag
 import { createSnapshotInbox } from './storage/snapshot-inbox.ts';
 import { openStateStore } from './storage/state-store.ts';
 
-/** The member, with what only its assembly needs. */
+/** A member, together with the parts that only its assembly needs. */
 export interface Foundation extends Member {
   readonly config: NodeConfig;
   readonly folder: DataFolder;
@@ -45,7 +45,7 @@ export interface Foundation extends Member {
   readonly duties: DutyList;
 }
 
-interface Start extends Pick<Member, 'fatal'> {
+interface StartOptions extends Pick<Member, 'fatal'> {
   readonly layers: readonly StateLayer[];
   /** Ends the attempts to join a cluster. */
   readonly signal: AbortSignal;
@@ -56,7 +56,7 @@ export async function openFoundation(
   config: NodeConfig,
   logger: Logger,
   shutdown: AsyncDisposableStack,
-  { fatal, signal, layers }: Start,
+  { fatal, signal, layers }: StartOptions,
 ): Promise<Foundation> {
   const warnings = new NodeWarnings(logger);
   const room = new LogRoom({ logger, warnings, room: () => roomNow(config.dataDir) }, { dataDir: config.dataDir });
@@ -68,7 +68,7 @@ export async function openFoundation(
   room.keepReserve();
 
   const founding = await findCluster(folder, config);
-  // After `findCluster`, which completes an interrupted rejoin and so moves the marker files away.
+  // These checks follow `findCluster`, which completes an interrupted rejoin and so moves the marker files away.
   await expectNotRemoved(folder);
   await expectNotWrong(folder);
   await expectNotCopied(folder);
@@ -145,14 +145,16 @@ async function openReplica(
   return shutdown.adopt(replica, (opened) => opened.close());
 }
 
-/** The cluster's state decides whether a token is needed; until it has arrived, the mode of this node does. */
+/**
+ * Returns whether a token is needed. The cluster's state decides that, and until it has arrived this node's mode does.
+ */
 export function authMode({ config, replica }: Foundation): 'required' | 'loopbackOpen' {
   return replica.state.cluster?.auth ?? (config.mode === 'dev' ? 'loopbackOpen' : 'required');
 }
 
 /**
- * Reports how the settings relate to those of the last start. First settings are stored at once, so that a node that
- * has joined never lacks them. Others are replaced only by a start that gets as far as listening.
+ * Reports how the settings relate to those of the last start. The settings of a first start are stored at once, so that
+ * a node that has joined never lacks them. Stored settings are replaced only by a start that gets as far as listening.
  */
 async function beginWithSettings(parts: Pick<Foundation, 'config' | 'folder' | 'logger' | 'warnings'>): Promise<void> {
   const { logger, warnings } = parts;
@@ -168,7 +170,7 @@ export async function storeSettings({ config, folder }: Pick<Foundation, 'config
     const text = `${JSON.stringify(settings, null, 2)}\n`;
     if ((await folder.readSecret(name)) !== text) await folder.writeSecret(name, text);
   };
-  // In this order, so that a crash never leaves weaker settings without their warnings.
+  // The previous settings are written first, so that a crash never leaves weaker settings without their warnings.
   await store(PREVIOUS_SETTINGS_FILE, config.history.previous);
   await store(SETTINGS_FILE, config.history.next);
 }

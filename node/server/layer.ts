@@ -36,7 +36,7 @@ export interface LayerContext extends Member {
   /** Tokens with which threads of this member use its API. */
   readonly tokens: Pick<TokenService, 'lend' | 'lendReader' | 'lendForBackup'>;
   readonly sealer: Pick<SecretSealer, 'seal' | 'open'>;
-  /** For temporary files. The member removes this folder before the duties start. */
+  /** A folder for temporary files. The member removes it before the duties start. */
   readonly folder: string;
 }
 
@@ -48,7 +48,10 @@ export interface OpenedLayer {
   readonly routes?: readonly Route[];
   /** Asynchronous methods that its gRPC services can call from the blob thread, as `GrpcContext.calls`. */
   readonly calls?: object;
-  /** Called once, when the member serves its API. @param url where programs of this machine reach the API */
+  /**
+   * Returns the layer's duties. It is called once, when the member serves its API.
+   * @param url the URL at which programs of this machine reach the API
+   */
   duties?(url: string): readonly Duty[];
 }
 
@@ -69,7 +72,7 @@ export async function openLayers(context: LayerContext): Promise<readonly Opened
 }
 
 /**
- * The gRPC services of all layers.
+ * Returns the gRPC services of all layers.
  * @param callsOf returns the `calls` of the layer at this position of the list
  */
 export async function layerServices(

@@ -34,7 +34,7 @@ export function serveHttp(
   );
 }
 
-/** The server stops with the blob thread, in which it runs. */
+/** Starts the gRPC server. It stops with the blob thread, in which it runs. */
 export function serveGrpc(
   member: Foundation,
   { core, blobs }: Services,

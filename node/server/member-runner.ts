@@ -24,7 +24,7 @@ const ARCHIVE_MS = 3_000;
 export class MemberRunner {
   readonly #member: Foundation;
   readonly #parts = new AsyncDisposableStack();
-  /** The host follows the log already while it starts. */
+  /** The host that receives the changes of the log, which it does already while it starts. */
   #follower: RunnerHost | null = null;
   #started: { readonly host: RunnerHost; readonly archiver: LogArchiver } | null = null;
 
@@ -32,7 +32,7 @@ export class MemberRunner {
     this.#member = member;
   }
 
-  /** Null until the runner has started. */
+  /** The host of the runner, or null until it has started. */
   get host(): RunnerHost | null {
     return this.#started?.host ?? null;
   }
@@ -46,7 +46,7 @@ export class MemberRunner {
     };
   }
 
-  /** For a node that is stopping: why its jobs cannot outlive it; null if they can. */
+  /** Returns why the jobs cannot outlive this node, which is stopping, or null if they can. */
   async whyJobsEnd(): Promise<string | null> {
     return this.#started === null ? null : await whyJobsCannotStay(this.#started.host);
   }

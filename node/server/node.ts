@@ -27,7 +27,10 @@ import { withRepair } from './storage/repair-advice.ts';
 
 /** What the caller provides, because these parts import `node/server`. */
 export interface NodeProgram extends ServiceProgram {
-  /** @param url where programs of this machine reach the API */
+  /**
+   * Returns the duty that makes backups.
+   * @param url the URL at which programs of this machine reach the API
+   */
   backups(context: LayerContext, url: string): Duty;
 }
 
@@ -37,15 +40,16 @@ export interface RunningNode {
   readonly http: string;
   readonly p2p: string;
   readonly clusterId: string;
-  /** Returned only by the start that created the cluster. */
+  /** The first tokens, which only the start that created the cluster returns. */
   readonly created: CreatedTokens | null;
   /** Settles when the node has stopped; rejects when it had to stop by itself. */
   readonly stopped: Promise<void>;
-  /** Jobs that cannot outlive this process are ended in either mode. */
+  /** Stops the node. Jobs that cannot outlive this process are ended in either mode. */
   stop(mode: 'keepJobs' | 'killJobs'): Promise<void>;
 }
 
 /**
+ * Starts a node.
  * @param signal ends the attempts to join a cluster
  * @throws Rejection or Fault when the node cannot start, or the reason of the signal; nothing is left running then
  */
@@ -132,7 +136,7 @@ async function assemble(
   return { nodeId, http: http.url, p2p, clusterId: member.founding.clusterId, created, stopped: ended.promise, stop };
 }
 
-/** The duties that start before anything is applied, so that they miss no change. */
+/** Returns the duties that start before anything is applied, so that they miss no change. */
 function coreDuties(member: Foundation, services: Services, gateway: Duty): readonly Duty[] {
   const { replica, logger } = member;
   const { neededBlobs, events, logs, tracer } = services;
@@ -197,7 +201,10 @@ function layerContext(member: Foundation, services: Services, layers: readonly M
   return { ...member, layers, core, blobs, results: blobs.results, mirror, tokens, sealer, folder };
 }
 
-/** Makes the node stop by itself when it is removed, wrong or a copy. Returns how to stop it on request. */
+/**
+ * Makes the node stop by itself if it is removed, its state is wrong, or its data folder is a copy. Returns the
+ * function that stops it on request.
+ */
 function prepareStop(
   member: Foundation,
   { removed, wrong }: Services,

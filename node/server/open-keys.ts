@@ -14,9 +14,9 @@ import type { IssuingKeys } from './secrets/cluster-keys.ts';
 export interface KeyService {
   rotate(principal: Principal): Promise<RotatedKey>;
   answer(from: NodeId, request: KeyRequest): Promise<void>;
-  /** To be called regularly while this node leads. */
+  /** Continues a rotation. Call it regularly while this node leads. */
   review(): void;
-  /** To be called when it no longer does. */
+  /** Clears the warning about a waiting rotation. Call it when this node no longer leads. */
   stop(): void;
 }
 
@@ -36,7 +36,7 @@ export function issuingKeys({ founding }: Pick<Foundation, 'founding'>, replica:
   };
 }
 
-/** Rotation of the cluster key. Its code is loaded when it is first needed. */
+/** Returns the service that rotates the cluster key. Its code is loaded when it is first needed. */
 export function openKeys(
   member: Foundation,
   parts: {

@@ -76,7 +76,7 @@ export function openLogs(
 
   const copyFolder = join(dataDir, 'mirrored-logs');
   const lacksCopy = async (key: AttemptKey) => (await endWithoutLog(jobs, key)) !== undefined;
-  // It is never started, because the mirror itself finds what an earlier process left.
+  // This archiver is never started, because the mirror itself finds what an earlier process left.
   const copyArchiver = archiverOf(lacksCopy, { folder: copyFolder, logs: 'copied' });
   const disk = systemDisk(new Semaphore(1));
   const mirror = new LogMirror(member, { jobs, disk, archiver: copyArchiver }, { folder: copyFolder });

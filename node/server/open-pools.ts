@@ -22,7 +22,10 @@ type Draft = Pick<Pool, 'name' | 'settings'>;
 
 export interface Pools {
   readonly checks: PoolChecks;
-  /** @param localUrl how processes of this machine reach the API */
+  /**
+   * Returns the duty that manages pools.
+   * @param localUrl the URL at which processes of this machine reach the API
+   */
   duty(localUrl: string): Duty;
 }
 
@@ -79,7 +82,7 @@ export function openPools(member: Foundation, sealer: SecretSealer): Pools {
   };
 }
 
-/** What a member announces of its engines. */
+/** Returns what a member announces about its engines. */
 export function announcedEngines({ engines }: NodeConfig): Pick<NodeRecord, 'engines' | 'platform'> {
   const kinds = Object.entries(engines).map(([name, { kind }]) => [name, kind] as const);
   return kinds.length === 0 ? {} : { engines: Object.fromEntries(kinds), platform: platformLabels() };

@@ -19,12 +19,15 @@ import { CLUSTER, NameUses } from './replica/name-uses.ts';
 import type { Replica } from './replica/replica.ts';
 import type { StateAccess } from './replica/state-access.ts';
 
-/** The parts of `Control` for the worker of a member, which reads the replica and proposes to it. */
+// The parts of `Control` for the worker of a member, which reads the replica and proposes to it.
 
 /** A long chain of jobs with this mean duration ends before its last one would be handed back. */
 const VERY_SHORT_MS = 3;
 
-/** Within one interval of renewals, so that a short time with a leader between two elections is enough. */
+/**
+ * The number of tries within one interval of renewals, so that a short time with a leader between two elections is
+ * enough.
+ */
 const TRIES_PER_RENEWAL = 10;
 
 type LeaseTiming = Pick<TimingConfig, 'lostAfterMs'>;
@@ -81,7 +84,10 @@ export function reportsTo(
   };
 }
 
-/** An event may come from an outcome file, which is read unchecked, so further fields such as `via` are dropped. */
+/**
+ * Copies only the known fields of an event, and so drops others such as `via`. The event may come from an outcome file,
+ * which is read unchecked.
+ */
 function toEndReport({ job, attempt, incarnation, startedAt, endedAt, end }: EndedEvent): EndReport {
   return { job, attempt, incarnation, startedAt, endedAt, end };
 }
@@ -90,7 +96,10 @@ function meanDurationMs(ends: readonly EndedEvent[]): number {
   return ends.reduce((sum, { startedAt, endedAt }) => sum + endedAt - (startedAt ?? endedAt), 0) / ends.length;
 }
 
-/** @param renewHere renews the lease while this node is the leader */
+/**
+ * Returns the lease of this member's runner, which is renewed at the leader.
+ * @param renewHere renews the lease while this node is the leader
+ */
 export function leaseAtLeader(
   { self, replica, network, logger }: Member,
   renewHere: (incarnation: Incarnation) => Renewal,

@@ -206,7 +206,7 @@ async function createParts(
     workerAttempts: new WorkerAttempts(member, new SessionLocator(member, leader.leases)),
     hosted: new HostedRunners(member, hosting),
     pools: openPools(member, sealer),
-    /** Null if traces are off. */
+    /** The tracer, or null if traces are off. */
     tracer: await openTracer(member, program, shutdown),
     /** Settles when this member finds that it was removed from the cluster. */
     removed: removed.promise,

@@ -31,9 +31,9 @@ type Caller = Pick<WorkerIdentity, 'id' | 'pool'>;
 
 export interface FileRoutesDependencies {
   readonly files: Pick<WorkerFiles, 'read' | 'locate' | 'write' | 'writePart' | 'calls'>;
-  /** As `WorkerCredentials.authenticate`. */
+  /** Authenticates a worker as `WorkerCredentials.authenticate` does. */
   readonly authenticate: (bearer: string | null) => Promise<Caller>;
-  /** The same without waiting; null if this replica does not know the token. */
+  /** Finds a worker without waiting. Returns null if this replica does not know the token. */
   readonly findWorker: (bearer: string) => Caller | null;
 }
 
@@ -55,7 +55,7 @@ const partOfWorker = uploadOwner.extend({ ...partQuery.shape, name: z.string() }
 
 const PIECE_BYTES = 256 * 1024;
 
-/** The requests of workers for files and images. */
+/** Returns the routes that serve the requests of workers for files and images. */
 export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutesDependencies): readonly Route[] {
   const transfers = new SharedLimit('workerTransfers');
   const inProgress = new Map<NodeId, number>();
@@ -65,7 +65,7 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
     else inProgress.set(worker, sum);
   };
 
-  /** The request counts until its answer has been sent. */
+  /** Authenticates and answers a request, which counts towards the limits until its answer has been sent. */
   async function serve(
     raw: IncomingMessage,
     kind: 'transfer' | 'call',
@@ -82,7 +82,7 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
     const result = await answer(id).catch((error: unknown) => {
       throw knownToWorker(error, raw);
     });
-    return result.kind === 'stream' ? { ...result, pieces: until(held.move(), result.pieces) } : result;
+    return result.kind === 'stream' ? { ...result, pieces: disposeAfter(held.move(), result.pieces) } : result;
   }
 
   const read = handle(endpoint({ ...ANY_REQUEST, path: `${FILES_PATH}/read` }), ({ raw }) =>
@@ -142,7 +142,7 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
   return [read, locate, write, writePart, ...calls].map((route) => ({ ...route, protocol }));
 }
 
-/** Pools share limits as projects do, and their workers as the projects within one. */
+/** Returns the holder of a worker's share. Pools share limits as projects do, and workers as subprojects do. */
 function shareOf({ pool, id }: Caller): string {
   return `${pool}/${id}`;
 }
@@ -161,21 +161,23 @@ async function blobsIn(raw: IncomingMessage): Promise<Transferred> {
 }
 
 /**
- * The blob thread has transferred each piece with its own buffer. Left as garbage, they cause collections of the whole
- * heap, and members need a third more processor time for a new worker.
+ * Frees the memory of a piece that was sent. The blob thread has transferred each piece with its own buffer. Left as
+ * garbage, those buffers cause collections of the whole heap, and members need a third more processor time for a new
+ * worker.
  */
 function free(piece: Uint8Array | string): void {
   if (typeof piece !== 'string' && piece.buffer instanceof ArrayBuffer) piece.buffer.transfer(0);
 }
 
-async function* until<Piece>(held: Disposable, pieces: AsyncIterable<Piece>): AsyncGenerator<Piece, void> {
+async function* disposeAfter<Piece>(held: Disposable, pieces: AsyncIterable<Piece>): AsyncGenerator<Piece, void> {
   using _ = held;
   yield* pieces;
 }
 
 /**
- * Before version 0.5, a worker takes an unknown code for a failure of its own machine, and gives up its outputs after a
- * minute. The same worker waits if the members cannot reach each other.
+ * Turns a fault of the bucket into `peerUnreachable` for a worker older than version 0.5. Such a worker treats an
+ * unknown code as a failure of its own machine, and gives up its outputs after a minute, whereas it waits if the
+ * members cannot reach each other.
  */
 function knownToWorker(error: unknown, { headers }: IncomingMessage): unknown {
   const version = headers['user-agent']?.replace('quorate/', '') ?? '';

@@ -57,7 +57,10 @@ function isFree(address: Address): Promise<boolean> {
   return promise;
 }
 
-/** `::` means all addresses, also where IPv6 is disabled and the system may refuse to bind it. */
+/**
+ * Replaces the host `::` with `0.0.0.0` where IPv6 is disabled. `::` means all addresses there too, but the system may
+ * refuse to bind it.
+ */
 export function withIpv4Fallback(address: Address): Address {
   if (address.host !== '::') return address;
   const found = interfaceAddresses();
@@ -65,7 +68,10 @@ export function withIpv4Fallback(address: Address): Address {
   return lacksIpv6 ? { ...address, host: '0.0.0.0' } : address;
 }
 
-/** Uses the host of the p2p address. Members learn the port from this node, so it may change at each start. */
+/**
+ * Returns the default address of the bulk network, which has the host of the p2p address. Members learn the port from
+ * this node, so it may change at each start.
+ */
 export function defaultBulkAddress(p2p: Address): Address {
   return { host: p2p.host, port: p2p.port === DEFAULT_ADDRESSES.p2p.port ? BULK_PORT : 0 };
 }

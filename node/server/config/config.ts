@@ -15,9 +15,9 @@ export interface NodeConfig {
   readonly http: Address;
   readonly p2p: Address;
   readonly grpc: Address;
-  /** Null: the HTTP API is not encrypted. */
+  /** The certificate of the HTTP API, or null if that is not encrypted. */
   readonly httpTls: TlsConfig | null;
-  /** Null: gRPC is not encrypted. */
+  /** The certificate of the gRPC server, or null if that is not encrypted. */
   readonly grpcTls: TlsConfig | null;
   /** The address at which members exchange blobs. */
   readonly bulk: Address;
@@ -32,31 +32,33 @@ export interface NodeConfig {
   readonly layers: LayerSettings;
   /** Other registries whose images this node may fetch and keep for the cluster. */
   readonly mirrors: readonly MirroredRegistry[];
-  /** This member manages only pools that name one of these. */
+  /** The engines that this member may use. It manages only the pools that name one of them. */
   readonly engines: Engines;
   readonly runner: RunnerConfig | null;
   /** Whether clients may start commands in the running jobs of this machine. */
   readonly exec: 'allowed' | 'disabled';
   readonly blobs: BlobConfig;
   readonly onStop: 'keepJobs' | 'killJobs';
-  /** What is printed of the tokens of a new cluster: only their `files` if the output goes to a log. */
+  /** Whether a new cluster's tokens are printed, or only the names of their `files`, for output that goes to a log. */
   readonly firstTokens: 'values' | 'files';
   readonly logLevel: LogLevel;
   readonly timing: TimingConfig;
   readonly history: SettingsHistory;
-  /** As `traceVariables` returns them. Null: traces are off. */
+  /** The variables that `traceVariables` returns, or null if traces are off. */
   readonly traces: ReadonlyMap<string, string> | null;
 }
 
 /** How the settings of this start relate to those of the last one. */
 export interface SettingsHistory {
-  /** `unknown`: an earlier version did not store them, or they cannot be read. */
+  /**
+   * What became of the last start's settings. `unknown`: an earlier version did not store them, or they cannot be read.
+   */
   readonly last: 'none' | 'unknown' | 'used' | 'replaced';
   /** A sentence for each protection that was dropped when the settings were last replaced. */
   readonly dropped: readonly string[];
   /** What the data folder stores for the next start. It contains no tokens or keys. */
   readonly next: Readonly<Record<string, unknown>>;
-  /** The settings that `next` replaces, now or at an earlier start. Empty: there were none. */
+  /** The settings that `next` replaces, now or at an earlier start. The record is empty if there were none. */
   readonly previous: Readonly<Record<string, unknown>>;
 }
 
@@ -66,7 +68,7 @@ export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
 export interface BlobConfig {
-  /** Space that the blobs of this node may use. */
+  /** The number of bytes that the blobs of this node may use. */
   readonly spaceBytes: number;
   /** The desired number of copies of each blob. */
   readonly copies: number;

@@ -4,10 +4,10 @@ import { DEFAULT_COPIES } from './config.ts';
 import { FLAG_OF, type SettingName, type Settings } from './settings.ts';
 import type { Source } from './sources.ts';
 
-/** Returns what is weaker now than before; false if nothing is. */
-type Comparison = (before: Settings, now: Settings) => string | false;
+/** Returns a description of what is weaker now than before, or false if nothing is. */
+type ProtectionCheck = (before: Settings, now: Settings) => string | false;
 
-const OF_NODE = {
+const NODE_PROTECTIONS = {
   httpTlsCert: ifRemoved('httpTlsCert', 'the HTTP API is no longer encrypted'),
   grpcTlsCert: ifRemoved('grpcTlsCert', 'gRPC is no longer encrypted'),
   runner: (before, now) => before.runner === false && now.runner !== false && 'this machine now runs jobs',
@@ -15,9 +15,9 @@ const OF_NODE = {
     now.blobSpace === undefined && blobSpace < LIMITS.blobSpaceBytes && 'blobs may now use more disk space',
   blobCopies: ({ blobCopies = 0 }, now) =>
     now.blobCopies === undefined && blobCopies > DEFAULT_COPIES && 'blobs now have fewer copies',
-} satisfies Partial<Record<SettingName, Comparison>>;
+} satisfies Partial<Record<SettingName, ProtectionCheck>>;
 
-const OF_JOBS = {
+const JOB_PROTECTIONS = {
   isolation({ isolation: before = ISOLATIONS }, { isolation: now = ISOLATIONS }) {
     const defaultOf = (ways: typeof before) => ways.find((way) => way !== 'image');
     if (defaultOf(before) === 'sandbox' && defaultOf(now) === 'process') return 'jobs no longer run in sandboxes';
@@ -34,23 +34,26 @@ const OF_JOBS = {
     const gone = Object.keys(before).filter((name) => !Object.hasOwn(now, name));
     return gone.length > 0 && `constraints of jobs no longer see the labels ${gone.join(', ')}`;
   },
-} satisfies Partial<Record<SettingName, Comparison>>;
+} satisfies Partial<Record<SettingName, ProtectionCheck>>;
 
 const KEY_OF: Partial<Record<SettingName, SettingName>> = { httpTlsCert: 'httpTlsKey', grpcTlsCert: 'grpcTlsKey' };
 
-/** One sentence for each setting that protected something before and no longer does, with its former value. */
+/** Returns a sentence for each setting that protected something before and no longer does, with its former value. */
 export function droppedProtections({ raw, settings: before }: Source, now: Settings): readonly string[] {
-  const comparisons: Record<string, Comparison> = { ...OF_NODE, ...(now.runner !== false && OF_JOBS) };
+  const comparisons: Record<string, ProtectionCheck> = {
+    ...NODE_PROTECTIONS,
+    ...(now.runner !== false && JOB_PROTECTIONS),
+  };
   return Object.entries(comparisons).flatMap(([name, compare]) => {
     const weaker = compare(before, now);
     if (weaker === false) return [];
     const names = [name as SettingName, KEY_OF[name as SettingName] ?? []].flat();
-    const flags = names.flatMap((one) => formatFlags(one, { raw, settings: before })).join(' ');
+    const flags = names.flatMap((setting) => formatFlags(setting, { raw, settings: before })).join(' ');
     return `${weaker}: if that is not intended, start with your other settings and ${flags}`;
   });
 }
 
-/** A setting as it is written on the command line. */
+/** Formats a setting as it is written on the command line. */
 function formatFlags(name: SettingName, { raw, settings }: Source): readonly string[] {
   const flag = FLAG_OF[name];
   if (settings[name] === undefined) return [];
@@ -59,7 +62,7 @@ function formatFlags(name: SettingName, { raw, settings }: Source): readonly str
   return [`${flag} ${String(raw[name])}`];
 }
 
-function ifRemoved(name: SettingName, weaker: string): Comparison {
+function ifRemoved(name: SettingName, weaker: string): ProtectionCheck {
   return (before, now) => before[name] !== undefined && now[name] === undefined && weaker;
 }
 

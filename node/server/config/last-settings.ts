@@ -7,13 +7,13 @@ import { droppedProtections } from './dropped-protections.ts';
 import type { RawSettings, SettingName, Settings } from './settings.ts';
 import { checkFile, mergeSources, type Source } from './sources.ts';
 
-/** These concern only one start, and `join` is a secret. */
+/** The settings that are never stored: they concern only one start, and `join` is a secret. */
 const OF_ONE_START: readonly SettingName[] = ['data', 'join', 'bootstrap', 'printTokens'];
-/** A start that gives no others is a restart. */
+/** A start that gives no other settings than these is a restart. */
 const OF_A_RESTART: readonly SettingName[] = [...OF_ONE_START, 'logLevel'];
-/** node.json has these with the ports that were chosen. */
+/** The addresses are not stored with the settings, because node.json has them with the ports that were chosen. */
 const ADDRESSES: readonly SettingName[] = ['http', 'p2p', 'grpc'];
-/** The next start may have another working directory. */
+/** The settings that are stored as absolute paths, because the next start may have another working directory. */
 const PATHS: readonly SettingName[] = ['httpTlsCert', 'httpTlsKey', 'grpcTlsCert', 'grpcTlsKey'];
 
 const NO_SETTINGS: Source = { raw: {}, settings: {} };
@@ -53,7 +53,7 @@ export async function withLastSettings(
   }
 }
 
-/** They serve only for warnings, so a node starts without them. */
+/** Reads the settings that were last replaced. They serve only for warnings, so a node also starts without them. */
 async function readPrevious(dataDir: string): Promise<Source> {
   try {
     return await checkFile(join(dataDir, PREVIOUS_SETTINGS_FILE));

@@ -103,7 +103,7 @@ function resolveTiming(settings: Settings): TimingConfig {
   const leaseMs = settings.runnerLease ?? DEFAULT_TIMING.leaseMs;
   const grace = DEFAULT_TIMING.lostAfterMs / DEFAULT_TIMING.leaseMs;
   const electionMs = settings.election ?? DEFAULT_TIMING.electionMs;
-  // A shorter election timeout needs no other flag.
+  // The default heartbeat shrinks with the election timeout, so that a shorter timeout needs no other flag.
   const mostHeartbeatMs = Math.floor((electionMs * DEFAULT_TIMING.heartbeatMs) / DEFAULT_TIMING.electionMs);
   return {
     tickMs: settings.tick ?? DEFAULT_TIMING.tickMs,
@@ -158,8 +158,8 @@ async function readTls(settings: Settings, service: keyof typeof TLS_SETTINGS): 
 }
 
 /**
- * The OTEL_ variables that are not empty; null unless they ask for traces. They may contain credentials: a map does not
- * appear in JSON.
+ * Returns the OTEL_ variables that are not empty, or null unless they ask for traces. The result is a map because the
+ * variables may contain credentials, and the entries of a map do not appear in JSON.
  */
 export function traceVariables(env: Readonly<Record<string, string | undefined>>): ReadonlyMap<string, string> | null {
   const variables = new Map<string, string>();

@@ -5,7 +5,10 @@ import { findJobAccount } from '../../runner/index.ts';
 import type { RunnerConfig } from '../../worker/index.ts';
 import type { Settings } from './settings.ts';
 
-/** The settings that concern jobs, which nodes and workers share. @throws Rejection `invalidRequest` */
+/**
+ * Returns the settings that concern jobs, which nodes and workers share.
+ * @throws Rejection `invalidRequest`
+ */
 export function runnerOf(settings: Settings): RunnerConfig {
   const { resources = {}, devices = [], adbServer } = settings;
   const twice = devices.find(({ kind }) => Object.hasOwn(resources, kind));

@@ -23,7 +23,7 @@ export interface Source {
   readonly settings: Settings;
 }
 
-/** A setting of a later source replaces the whole value of an earlier one. */
+/** Merges sources. A setting of a later source replaces the whole value of an earlier one. */
 export function mergeSources(...sources: readonly Source[]): Source {
   return {
     raw: Object.assign({}, ...sources.map(({ raw }) => raw)) as RawSettings,
@@ -49,7 +49,10 @@ export function checkEnvironment(env: Readonly<Record<string, string | undefined
   return checkSource(raw, variableOf);
 }
 
-/** @throws Rejection `invalidRequest` when it cannot be read, is not JSON, or contains unknown or invalid settings */
+/**
+ * Reads and validates a configuration file.
+ * @throws Rejection `invalidRequest` if the file cannot be read, is not JSON, or contains unknown or invalid settings
+ */
 export async function checkFile(path: string): Promise<Source> {
   const text = await readSmallFile(path, CONFIG_MAX_BYTES, 'the configuration file');
   let value: unknown;
@@ -116,10 +119,13 @@ function fromText(name: SettingName, text: string): unknown {
   }
 }
 
-/** The variable is the negation of the setting. */
+/** The opposite of each boolean text, for variables such as QUORATE_NO_RUNNER that negate their setting. */
 const NEGATED: Readonly<Record<string, string>> = { 1: '0', true: '0', yes: '0', 0: '1', false: '1', no: '1' };
 
-/** @throws Rejection `invalidRequest` */
+/**
+ * Parses pairs of the form NAME=VALUE.
+ * @throws Rejection `invalidRequest`
+ */
 export function splitLabels(pairs: readonly string[], field: string): Record<string, string> {
   const labels: Record<string, string> = {};
   for (const pair of pairs) {
@@ -138,7 +144,8 @@ function splitList(text: string, separator = ','): readonly string[] {
 }
 
 /**
- * `@FILE` stands for the content of the file. Every user of the machine can read arguments, but not necessarily files.
+ * Replaces each `@FILE` in `join` with the content of the file. Every user of the machine can read arguments, but not
+ * necessarily files.
  */
 async function withTokensOfFiles(raw: object): Promise<object> {
   if (!('join' in raw) || !Array.isArray(raw.join)) return raw;
@@ -150,7 +157,10 @@ async function tokenOf(item: unknown): Promise<unknown> {
   return typeof item === 'string' ? await readJoinToken(item) : item;
 }
 
-/** @throws Rejection `invalidRequest`, `tooLarge` when the file cannot be read */
+/**
+ * Returns the token itself, or for `@FILE` the content of the file.
+ * @throws Rejection `invalidRequest`, `tooLarge` if the file cannot be read
+ */
 export async function readJoinToken(item: string): Promise<string> {
   if (!item.startsWith('@')) return plainValue(item);
   return (await readSmallFile(item.slice(1), TOKEN_FILE_MAX_BYTES, 'the join token file')).trim();

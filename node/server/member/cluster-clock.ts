@@ -4,18 +4,18 @@ import type { Runtime } from '../replica/runtime.ts';
 
 /** Clocks that differ by less count as equal. */
 const TOLERANCE_MS = 1_000;
-/** How fast the time passes while it is ahead, so that smaller differences disappear. */
+/** The rate at which the time passes while it is ahead, so that smaller differences disappear. */
 const SLOWED = 0.9;
-/** Older comparisons are ignored. */
+/** Comparisons that are older than this are ignored. */
 const FRESH_MS = 15_000;
 
-interface Comparison {
+interface ClockOffsets {
   readonly at: number;
   /** The number of voters, this node included. */
   readonly voters: number;
   /** The times of other voters' clocks, minus the monotonic time of this node. */
   readonly others: readonly number[];
-  /** The same for the clock of this node. */
+  /** The time of this node's clock, minus its monotonic time. */
   readonly own: number;
 }
 
@@ -26,7 +26,7 @@ interface Comparison {
  */
 export class ClusterClock {
   readonly #runtime: Pick<Runtime, 'now' | 'date'>;
-  #comparison: Comparison | null = null;
+  #comparison: ClockOffsets | null = null;
   #last = { at: 0, since: 0 };
 
   constructor(runtime: Pick<Runtime, 'now' | 'date'>) {
@@ -41,8 +41,8 @@ export class ClusterClock {
   }
 
   /**
-   * Like `now`, but never ahead of the clocks. What is deleted by this time was kept for long enough, also while the
-   * time of the log is ahead.
+   * Returns the time as `now` does, but never one that is ahead of the clocks. What is deleted by this time was kept
+   * for long enough, even while the time of the log is ahead.
    */
   reached(): Timestamp {
     const now = this.now();
@@ -55,12 +55,15 @@ export class ClusterClock {
     return this.#clocks(this.#runtime.now()).length > 0;
   }
 
-  compare(comparison: Omit<Comparison, 'at' | 'own'>): void {
+  compare(comparison: Omit<ClockOffsets, 'at' | 'own'>): void {
     const at = this.#runtime.now();
     this.#comparison = { ...comparison, at, own: this.#runtime.date() - at };
   }
 
-  /** This node begins to lead. @param logged the time of the last entry; null: there is none */
+  /**
+   * Continues from the time of the log, when this node begins to lead.
+   * @param logged the time of the last entry, or null if there is none
+   */
   continueFrom(logged: Timestamp | null): void {
     this.#last = { at: logged ?? this.#runtime.date(), since: this.#runtime.now() };
   }
@@ -77,8 +80,8 @@ export class ClusterClock {
   }
 
   /**
-   * The latest time that most of the known clocks have reached. It is unknown until the clocks were compared: a new
-   * leader whose clock is wrong must not write its time to the log.
+   * Returns the latest time that most of the known clocks have reached. That is -Infinity until the clocks were
+   * compared, because a new leader whose clock is wrong must not write its time to the log.
    */
   #agreed(since: number): Timestamp {
     const clocks = this.#clocks(since);
@@ -87,7 +90,10 @@ export class ClusterClock {
     return Math.abs(own - reached) <= TOLERANCE_MS ? own : reached;
   }
 
-  /** What the clocks of this node and of the others show now, in ascending order. None: they were not compared. */
+  /**
+   * Returns what the clocks of this node and of the others show now, in ascending order. The list is empty without a
+   * recent comparison.
+   */
   #clocks(since: number): readonly Timestamp[] {
     if (this.#comparison === null || since - this.#comparison.at > FRESH_MS) return [];
     const { others, own } = this.#comparison;

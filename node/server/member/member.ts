@@ -7,7 +7,9 @@ import type { PeerNetwork } from '../p2p/network.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 
-/** What all parts of a running member share. Their classes take it first, then their collaborators, then options. */
+/**
+ * What all parts of a running member share. Their constructors take it first, then their collaborators, then options.
+ */
 export interface Member {
   readonly self: NodeId;
   readonly replica: Replica;

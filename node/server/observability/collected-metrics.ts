@@ -58,7 +58,10 @@ export function collectedMetrics(registry: Registry) {
   };
 }
 
-/** The metrics of one scrape are collected in one task, so they can share a result. */
+/**
+ * Returns a function that calls `compute` once per scrape. The metrics of one scrape are collected in one task, so they
+ * can share a result.
+ */
 export function oncePerScrape<Value extends object>(compute: () => Value): () => Value {
   let value: Value | null = null;
   return () => {

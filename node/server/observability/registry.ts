@@ -5,7 +5,10 @@ import { NODE_WARNING_CODES, type NodeWarnings } from '../../platform/node-warni
 import { VERSION } from '../../platform/version.ts';
 import { collectedMetrics } from './collected-metrics.ts';
 
-/** The library measures with a timer, which would wake an idle node 100 times a second. This interval disables it. */
+/**
+ * The interval of the library's timer, which in effect disables it. The timer would wake an idle node 100 times a
+ * second.
+ */
 const LIBRARY_TIMER_MS = 2 ** 31 - 1;
 /** An idle event loop delays nothing, so the delay is sampled once per iteration instead of by a timer. */
 const EACH_TURN: EventLoopMonitorOptions & { readonly samplePerIteration: boolean } = { samplePerIteration: true };
@@ -27,11 +30,14 @@ const MISNAMED_TOTALS = ['nodejs_active_resources', 'nodejs_active_handles', 'no
 
 export interface NodeMetricsDependencies {
   readonly warnings: Pick<NodeWarnings, 'list'>;
-  /** Of the data folder. @throws a system error */
+  /**
+   * Returns the space on the file system of the data folder.
+   * @throws a system error
+   */
   readonly room: () => Room;
 }
 
-/** The node's metrics; each part declares its own in it. */
+/** Creates the registry of the node's metrics, in which each part declares its own. */
 export function createRegistry(): { readonly registry: Registry; stop(): void } {
   const registry = new Registry();
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: LIBRARY_TIMER_MS });
@@ -77,7 +83,7 @@ function replaceGauge(
   collectedMetrics(registry).gauge(name, help, read);
 }
 
-/** Metrics of this node's program and machine. */
+/** Registers the metrics of this node's program and machine. */
 export function registerNodeMetrics(
   registry: Registry,
   { warnings, room }: NodeMetricsDependencies,
@@ -86,7 +92,7 @@ export function registerNodeMetrics(
   gaugeBy('version', 'quorate_build_info', 'Always 1, with the version of this node.', () => [[VERSION, 1]]);
   gaugeBy('code', 'quorate_node_warnings', 'Warnings that this node is weaker than configured, by code.', () => {
     const current = warnings.list();
-    return NODE_WARNING_CODES.map((code) => [code, current.filter((one) => one.code === code).length]);
+    return NODE_WARNING_CODES.map((code) => [code, current.filter((warning) => warning.code === code).length]);
   });
   const disk = (figure: keyof Room) => (): number => {
     try {
