@@ -57,7 +57,10 @@ export interface BlobClientDependencies {
 const JOB_WRITES: ReadonlySet<string> = new Set<keyof BlobClient>(['keep', 'storeLogs', 'putForWorker', 'checkTree']);
 const LOG_LEVELS: Readonly<Record<number, Level>> = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error' };
 
-/** Starts the blob thread. @throws Fault `diskFull`, `diskFailed`, `corrupt` when the store cannot be opened */
+/**
+ * Starts the blob thread, and returns a client that forwards calls to it.
+ * @throws Fault `diskFull`, `diskFailed`, `corrupt` when the store cannot be opened
+ */
 export async function startBlobClient(
   dependencies: BlobClientDependencies,
   options: BlobHostOptions,
@@ -68,7 +71,7 @@ export async function startBlobClient(
   });
   const bucketLog: BucketLog = {
     ...dependencies.bucketLog,
-    /** The collector must learn what is needed before it gets the answer. */
+    /** Sends the pending needs before it answers, because the bucket's collector must know them before it deletes. */
     async leads() {
       const leads = await dependencies.bucketLog.leads();
       await needs.flush();
@@ -77,7 +80,7 @@ export async function startBlobClient(
   };
   const thread: Thread<BlobThreadCalls> = await startThread({ ...dependencies, releaseNames, bucketLog }, options);
 
-  /** The eviction that has asked must learn what is no longer needed before it gets the answer. */
+  /** Releases names for an eviction, which must learn what is no longer needed before it gets the answer. */
   async function releaseNames(...names: Parameters<ReleaseNames>): ReturnType<ReleaseNames> {
     try {
       return await dependencies.releaseNames(...names);
@@ -94,7 +97,8 @@ export async function startBlobClient(
 
   return forwardCalls<BlobClient>(callHost, {
     need: (change) => needs.add(change),
-    // The settings pass the needs that are being sent, because eviction begins with those and must know of the bucket.
+    // The settings overtake the needs that are being sent, because eviction begins once the needs have arrived and must
+    // know of the bucket by then.
     setBucket: async (settings) => void (await thread.call('host.setBucket', [settings])),
     async missing(names) {
       // Lists of strings and numbers cross to the other thread many times faster than objects.

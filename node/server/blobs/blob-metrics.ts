@@ -2,7 +2,10 @@ import type { Registry } from 'prom-client';
 import type { BlobFigures } from '../../blobs/index.ts';
 import { collectedMetrics } from '../observability/collected-metrics.ts';
 
-/** @param blobs queried once per scrape */
+/**
+ * Registers the metrics of the blob store.
+ * @param blobs is queried once per scrape
+ */
 export function registerBlobMetrics(registry: Registry, blobs: { figures(): Promise<BlobFigures> }): void {
   const { gauge, counter } = collectedMetrics(registry);
   let pending: Promise<BlobFigures> | null = null;

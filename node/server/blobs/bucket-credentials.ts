@@ -15,7 +15,10 @@ export class BucketCredentials {
     this.#own = own;
   }
 
-  /** @param credentials absent: each member uses those of its machine */
+  /**
+   * Encrypts the credentials for the state. Returns null without credentials, in which case each member uses those of
+   * its machine.
+   */
   seal(credentials: StoredCredentials | undefined): BucketRecord['sealed'] {
     return credentials === undefined ? null : this.#sealer.seal(BUCKET_SECRETS_NAME, JSON.stringify(credentials));
   }
@@ -24,7 +27,7 @@ export class BucketCredentials {
     return environmentFor(credentials, this.#own);
   }
 
-  /** Null if this member has no key that decrypts the credentials. */
+  /** Returns the environment variables for stored credentials, or null if this member has no key that decrypts them. */
   open(sealed: BucketRecord['sealed']): NodeJS.ProcessEnv | null {
     if (sealed === null) return this.environmentFor(undefined);
     try {

@@ -6,8 +6,9 @@ import type { BlobClient } from './blob-client.ts';
 import type { BucketCredentials } from './bucket-credentials.ts';
 
 /**
- * A member that cannot decrypt the credentials must still know of the bucket, or it would call its content absent. With
- * half a key, each request fails before it is sent, and nothing falls back to the credentials of the machine.
+ * The environment of a member that cannot decrypt the credentials. Such a member must still know of the bucket, or it
+ * would report the bucket's content as absent. With only half of a key pair, each request fails before it is sent, and
+ * nothing falls back to the credentials of the machine.
  */
 const NO_ACCESS = { AWS_ACCESS_KEY_ID: 'unreadable' };
 const UNREADABLE = 'this member cannot decrypt the credentials of the bucket: run quorate storage set again';
@@ -25,7 +26,7 @@ export class BucketFeed implements Duty {
   #reported: BucketRecord | null = null;
   #env: NodeJS.ProcessEnv | null = null;
 
-  /** @param clusterId of this cluster; after a recovery, the record still names the earlier one */
+  /** @param clusterId the id of this cluster; after a recovery, the record still names the earlier cluster */
   constructor(member: Pick<Member, 'replica' | 'warnings'>, dependencies: BucketFeedDependencies, clusterId: string) {
     this.#member = member;
     this.#dependencies = dependencies;

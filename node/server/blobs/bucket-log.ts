@@ -6,8 +6,9 @@ import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
 
 /**
- * The result is a plain object of functions, so that the blob thread can call them.
- * @param needsReported resolves once the blob thread is being told what the state needs
+ * Returns the blob thread's access to the bucket's journal in the Raft log. The result is a plain object of functions,
+ * so that the blob thread can call them.
+ * @param needsReported resolves once the needs of the state are being reported to the blob thread
  */
 export function createBucketLog(
   replica: Pick<Replica, 'state' | 'isLeader' | 'barrier' | 'propose'>,

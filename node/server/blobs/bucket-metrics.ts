@@ -4,7 +4,10 @@ import { collectedMetrics, oncePerScrape } from '../observability/collected-metr
 
 type Figure = 'blobs' | 'bytes' | 'spaceBytes' | 'damagedBlobs' | 'bytesWritten' | 'bytesRead';
 
-/** @param readStatus resolves with null in a cluster without a bucket, whose metrics are then 0 */
+/**
+ * Registers the metrics of the bucket.
+ * @param readStatus resolves with null in a cluster without a bucket, whose metrics are then 0
+ */
 export function registerBucketMetrics(registry: Registry, readStatus: () => Promise<BucketStatus | null>): void {
   const { gauge, counter } = collectedMetrics(registry);
   const status = oncePerScrape(readStatus);

@@ -12,7 +12,7 @@ const REVIEW_MS = 5000;
 const DAMAGED =
   'objects in the bucket are missing or damaged, and their blobs count as absent: see quorate storage show';
 
-/** Reads how the blob thread sees the bucket, and warns while that is a reason to. */
+/** Polls the blob thread for the status of the bucket, and warns while the bucket fails or has damaged objects. */
 export class BucketWatch implements Duty {
   readonly #member: Member;
   readonly #blobs: Pick<BlobClient, 'bucketStatus' | 'bucketUsage'>;
@@ -34,7 +34,7 @@ export class BucketWatch implements Duty {
     this.#timer?.stop();
   }
 
-  /** Also brings the warnings up to date. Null unless the cluster has a bucket. */
+  /** Returns the status of the bucket, or null if the cluster has none. Also updates the warnings. */
   async status(): Promise<BucketStatus | null> {
     if (bucketOf(this.#member.replica.state) === null) return null;
     const status = await this.#blobs.bucketStatus();
@@ -42,12 +42,15 @@ export class BucketWatch implements Duty {
     return status;
   }
 
-  /** As `BlobClient.bucketUsage`, but callers share the count. */
+  /** Returns the result of `BlobClient.bucketUsage`. Counting is costly, so callers share one count. */
   usage(): Promise<SpaceUsage | null> {
     return this.#count.get();
   }
 
-  /** Each change of a text is logged, so the texts have neither the error, which names an object, nor a count. */
+  /**
+   * Updates the warnings. Each change of a warning's text is logged, so the texts contain neither the error, which
+   * names an object, nor a count.
+   */
   #warn({ failure, damagedBlobs }: BucketStatus): void {
     const { replica, warnings } = this.#member;
     warnings.set('bucketFailing', failure === null ? null : failingText(failure.since));

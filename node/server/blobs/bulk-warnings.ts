@@ -4,10 +4,13 @@ import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 import { isUnavailable } from '../../worker/files/file-failures.ts';
 import type { BlobClient } from './blob-client.ts';
 
-/** Longer than the time between two tries of a job that waits. */
+/** How long the warning stays after a failed write. This is longer than the time between two tries of a waiting job. */
 const SHOWN_MS = 2 * 60_000;
 
-/** Shows operators why jobs stay `running`. Consensus has its own port, so the members may all seem healthy. */
+/**
+ * Warns while outputs or logs cannot be copied to other members, which keeps their jobs `running`. Consensus has its
+ * own port, so the members may all seem healthy.
+ */
 export class CopiesWarning {
   readonly #warnings: Pick<NodeWarnings, 'set'>;
   #timer: NodeJS.Timeout | undefined;
@@ -16,7 +19,10 @@ export class CopiesWarning {
     this.#warnings = warnings;
   }
 
-  /** @param write of outputs or logs; it resolves with null if there was nothing to store */
+  /**
+   * Sets or clears the warning once a write has ended.
+   * @param write a write of outputs or logs, which resolves with null if there was nothing to store
+   */
   observe(write: Promise<unknown>): void {
     write.then(
       (stored) => stored !== null && this.#set(null),
@@ -38,9 +44,10 @@ export class CopiesWarning {
 }
 
 /**
- * The blob thread takes a free port if the configured one is in use, and a firewall may block that. Call it only when
- * there are other members: it makes the thread listen.
- * @param port the configured one; 0 for any
+ * Warns if the blob thread listens on another port than the configured one. The thread chooses a free port if the
+ * configured one is in use, and a firewall may block that. This call makes the thread listen, so make it only when
+ * there are other members.
+ * @param port the configured port, or 0 for any
  * @throws as `bulkAddresses`
  */
 export async function checkBulkPort(

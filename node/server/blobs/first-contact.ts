@@ -18,12 +18,12 @@ export class FirstContact {
   readonly #others: () => readonly NodeId[] | null;
   readonly #blobs: Pick<BlobClient, 'reaches'>;
   readonly #reached = new Set<NodeId>();
-  readonly #asking = new Set<NodeId>();
+  readonly #probing = new Set<NodeId>();
   #timer: Repeating | null = null;
   #waitingSince: number | null = null;
   #state: 'waiting' | 'over' = 'waiting';
 
-  /** @param others all members except this node; null until this node has a leader and the state */
+  /** @param others returns all members except this node, or null until this node has a leader and the state */
   constructor(member: Member, others: () => readonly NodeId[] | null, blobs: Pick<BlobClient, 'reaches'>) {
     this.#member = member;
     this.#others = others;
@@ -32,7 +32,7 @@ export class FirstContact {
 
   start(): void {
     this.#timer = every(RETRY_MS, () => {
-      for (const id of this.awaited()) void this.#ask(id);
+      for (const id of this.awaited()) void this.#probe(id);
     });
   }
 
@@ -41,7 +41,7 @@ export class FirstContact {
     this.#timer?.stop();
   }
 
-  /** The members that this node must still reach before it is ready. The wait ends when there are none. */
+  /** Returns the members that this node must still reach before it is ready. The wait ends when there are none. */
   awaited(): readonly NodeId[] {
     const { monotonicNow, logger } = this.#member;
     const others = this.#state === 'waiting' ? this.#others() : null;
@@ -65,15 +65,15 @@ export class FirstContact {
     return this.#member.network.connected().includes(id);
   }
 
-  async #ask(id: NodeId): Promise<void> {
-    if (this.#asking.has(id) || !this.#isConnected(id)) return;
-    this.#asking.add(id);
+  async #probe(id: NodeId): Promise<void> {
+    if (this.#probing.has(id) || !this.#isConnected(id)) return;
+    this.#probing.add(id);
     try {
       if (await this.#blobs.reaches(id)) this.#reached.add(id);
     } catch (error) {
       this.#member.logger.debug({ peer: id, err: error }, 'a member does not answer requests for blobs yet');
     } finally {
-      this.#asking.delete(id);
+      this.#probing.delete(id);
     }
   }
 }

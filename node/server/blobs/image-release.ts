@@ -7,10 +7,12 @@ import { findUnusedImage, type UnusedReason } from '../../../src/state/member.ts
 import { type Command, imageExpiryOf } from '../../../src/state/index.ts';
 import type { Member } from '../member/member.ts';
 
-/** What happens to the names that unfinished work holds. */
+/** Whether a deletion spares or includes the names that unfinished work holds. */
 export type HeldNames = 'spared' | 'included';
 
-/** The manifests that are examined in one turn of the event loop, and so the most that one proposal deletes. */
+/**
+ * The number of manifests that are examined in one turn of the event loop, and so the most that one proposal deletes.
+ */
 const MANIFESTS_PER_SLICE = 200;
 
 /** Deletes the images that are replaced or have expired, unless unfinished work needs them. */
@@ -25,7 +27,10 @@ export class ImageRelease {
     this.#isNeeded = isNeeded;
   }
 
-  /** Null if the manifest must stay, has changed since it was read, or can go only together with another one. */
+  /**
+   * Returns the command that deletes an unused image. Returns null if the manifest must stay, has changed since it was
+   * read, or can be deleted only together with another manifest.
+   */
   deletionOf(manifest: ContentName, reason: UnusedReason, held: HeldNames = 'spared'): Command | null {
     const { replica, now } = this.#member;
     const { project, name, digest } = manifest;
@@ -35,7 +40,10 @@ export class ImageRelease {
     return { kind: 'deleteUnusedImage', project, path: pathOfImage(name), digest, reason, usedAt: image.usedAt };
   }
 
-  /** For the leader. Does nothing while an earlier call is in progress. @throws as `Replica.propose` */
+  /**
+   * Deletes the expired images. Only the leader calls this. Does nothing while an earlier call is in progress.
+   * @throws as `Replica.propose`
+   */
   async deleteExpired(): Promise<void> {
     if (this.#isExpiring) return;
     this.#isExpiring = true;

@@ -8,7 +8,7 @@ import type { Need } from '../../blobs/index.ts';
 export interface LayerNeeds {
   /** Whether the count is complete. Until then, no blob is evicted after a start or a snapshot. */
   readonly isLoaded: boolean;
-  /** Forgets what was counted, without dropping it. */
+  /** Forgets what was counted, without reporting it as no longer needed. */
   clear(): void;
   /** Counts all work of the present state. */
   count(): void;
@@ -17,13 +17,14 @@ export interface LayerNeeds {
   hasJob(id: JobId): boolean;
 }
 
+/** What the core provides to a layer that follows its needs. */
 export interface NeedsContext {
   readonly replica: { readonly state: ClusterState };
   /** Returns the jobs of a group, the final ones included. */
   readonly jobsOfGroup: (id: GroupId) => Promise<readonly Job[]>;
-  /** Counts the needs of the second list instead of those of the first. */
+  /** Counts the needs in `now` instead of those in `before`. */
   readonly replace: (before: readonly Need[], now: readonly Need[]) => void;
-  /** To be called when needs have been counted outside `count` and `changed`. */
+  /** The layer must call this when it has counted needs outside `count` and `changed`. */
   readonly onLoaded: () => void;
   readonly logger: Logger;
 }
@@ -33,6 +34,6 @@ export interface NeedsOfLayer {
 }
 
 export interface LayerWithNeeds {
-  /** The content that its unfinished work protects from eviction. */
+  /** Loads the code that reports which content the layer's unfinished work protects from eviction. */
   readonly needs?: () => Promise<NeedsOfLayer>;
 }

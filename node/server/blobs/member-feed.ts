@@ -20,7 +20,7 @@ export class MemberFeed implements Duty {
   readonly #known = new Map<NodeId, BulkAddresses>();
   readonly #fetching = new Set<NodeId>();
   readonly #timers = new Set<NodeJS.Timeout>();
-  /** What the blob thread knows, to skip calls that change nothing. */
+  /** The last report to the blob thread as JSON, which is kept to skip calls that change nothing. */
   #reported = '';
   #stopped = false;
 

@@ -16,8 +16,8 @@ import type { Member } from '../member/member.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
 
 /**
- * While the mirrored registries have this part of `contentNames`, no tag is added: a client that reads many would leave
- * no room for images that are pushed and for caches.
+ * The fraction of the limit `contentNames` that the mirrored registries may use. Beyond it no tag is added, because a
+ * client that reads many tags would leave no room for pushed images and for caches.
  */
 const NAMES_PART = 1 / 2;
 
@@ -26,7 +26,7 @@ export interface MirroredManifest {
   readonly bytes: Uint8Array;
   readonly manifest: Manifest;
   readonly mediaType: string;
-  /** The registry was unreachable, so this is what the tag was last known to be. */
+  /** Whether the registry was unreachable, so that this is only the last known manifest of the tag. */
   readonly mayBeStale: boolean;
 }
 
@@ -39,8 +39,8 @@ export class MirroredImages {
   readonly #member: Member;
   readonly #blobs: Pick<BlobStore, 'open'> & RegistryMirror;
   readonly #registries: ReadonlySet<string>;
-  /** Tags that are being remembered. */
-  readonly #remembering = new Set<string>();
+  /** The keys of the tags whose proposals are in progress. */
+  readonly #recording = new Set<string>();
 
   constructor(
     member: Member,
@@ -58,9 +58,10 @@ export class MirroredImages {
   }
 
   /**
+   * Returns a manifest, which is fetched from its registry if the cluster lacks it.
    * @param reference a tag, or a digest as `sha256:…`
-   * @param project whose share of `mirrorFetches` it uses
-   * @throws as `RegistryMirror`; Rejection `needsUpgrade`, and `invalidRequest` if it is not a manifest
+   * @param project the project whose share of `mirrorFetches` the fetch uses
+   * @throws as `RegistryMirror`; Rejection `needsUpgrade`, and `invalidRequest` if the content is not a manifest
    */
   async manifest(repository: MirroredRepository, reference: string, project?: string): Promise<MirroredManifest> {
     this.#expectLevel();
@@ -70,12 +71,15 @@ export class MirroredImages {
     const manifest = parseManifest(bytes);
     const mediaType = mediaTypeOf(manifest);
     const found = { name, bytes, manifest, mediaType, mayBeStale };
-    // Not awaited, because a cluster without a leader would delay the response.
-    if (!isDigest(reference)) void this.#remember(repository, reference, found);
+    // The tag is recorded in the background, because a cluster without a leader would delay the response.
+    if (!isDigest(reference)) void this.#recordTag(repository, reference, found);
     return found;
   }
 
-  /** Resolves once a member has the content. @throws as `RegistryMirror`; Rejection `needsUpgrade` */
+  /**
+   * Resolves once a member has the content.
+   * @throws as `RegistryMirror`; Rejection `needsUpgrade`
+   */
   async provide(
     repository: MirroredRepository,
     kind: 'manifest' | 'blob',
@@ -86,7 +90,10 @@ export class MirroredImages {
     await this.#blobs.provide({ repository, kind, name }, project);
   }
 
-  /** @returns as `RegistryMirror.beginFetch` @throws as `provide` */
+  /**
+   * Calls `RegistryMirror.beginFetch` for a blob of the repository.
+   * @throws as `provide`
+   */
   async beginFetch(repository: MirroredRepository, name: BlobName, project: string): Promise<Arrival | null> {
     this.#expectLevel();
     return await this.#blobs.beginFetch({ repository, kind: 'blob', name }, project);
@@ -96,7 +103,10 @@ export class MirroredImages {
     return await this.#blobs.openArrival(arrival, range);
   }
 
-  /** Earlier members know neither names for content nor all digests that images may have. */
+  /**
+   * Rejects the call if the level is too low. Earlier members know neither content names nor all digests that images
+   * may have.
+   */
   #expectLevel(): void {
     const refusal = refuseBelow(FEATURES.contentNames, this.#member.replica.state);
     if (refusal !== null) throw new Rejection(refusal.code, refusal.message);
@@ -126,8 +136,8 @@ export class MirroredImages {
     }
   }
 
-  /** Never rejects. A tag that cannot be remembered now will be at its next use. */
-  async #remember(
+  /** Records the manifest of a tag in the state. Never rejects: after a failure, the tag's next use tries again. */
+  async #recordTag(
     repository: MirroredRepository,
     tag: string,
     { name, bytes, mediaType, mayBeStale }: MirroredManifest,
@@ -143,7 +153,7 @@ export class MirroredImages {
     if (isSame ? !needsRenewal(known, Date.now()) : mayBeStale) return;
     const tags = this.#registries.values().reduce((sum, registry) => sum + holdings.contentNames.of(registry), 0);
     const isFull = tags >= limitOf(replica.state, 'contentNames') * NAMES_PART;
-    if (this.#remembering.has(key) || (known === undefined && isFull)) return;
+    if (this.#recording.has(key) || (known === undefined && isFull)) return;
     const content = { digest, content: 'blob', parts: [], bytes: bytes.length, attributes: { mediaType } } as const;
     const command: Command = isSame
       ? { kind: 'useName', ...reference }
@@ -153,13 +163,13 @@ export class MirroredImages {
           deleted: [],
           owner: null,
         };
-    this.#remembering.add(key);
+    this.#recording.add(key);
     try {
       throwIfRefused(await replica.propose(SYSTEM, [command]));
     } catch (err) {
       logger.warn({ ...repository, tag, err }, 'could not record the tag of a mirrored image');
     } finally {
-      this.#remembering.delete(key);
+      this.#recording.delete(key);
     }
   }
 }

@@ -11,16 +11,19 @@ import type { NeededSize } from '../../blobs/index.ts';
 import type { Member } from '../member/member.ts';
 import type { HeldNames } from './image-release.ts';
 
-/** The limits on names, and what a name takes of each. */
+/** The limits on names, each with the amount that one name uses of it. */
 const AMOUNTS = {
   contentNames: () => 1,
   allContentParts: ({ parts }: ContentName) => parts.length,
 } as const;
 
-/** When the first part of a limit is used, names give way until the second is. */
+/** Once `FULL_PART` of a limit is used, names give way until only `TRIMMED_PART` is used. */
 const FULL_PART = 0.9;
 const TRIMMED_PART = 0.8;
-/** The names that give way keep this part, or one project with many lasting names would leave no caches to the others. */
+/**
+ * The fraction of a limit that names which give way may always keep. Without it, one project with many lasting names
+ * would leave no caches to the others.
+ */
 const KEPT_PART = 0.05;
 
 /** Examining this many replaced images takes about 5 ms, during which consensus waits. */
@@ -29,7 +32,10 @@ const NAMES_PER_TURN = 1000;
 /** Deletes names that give way, the least recently used ones first. Their blobs can then be evicted. */
 export class NameRelease {
   readonly #member: Member;
-  /** The command that deletes a replaced image. Null: it is spared, or it goes only with another manifest. */
+  /**
+   * Returns the command that deletes a replaced image, or null if the image is spared or can be deleted only together
+   * with another manifest.
+   */
   readonly #deletionOfImage: (name: ContentName, held: HeldNames) => Command | null;
   /** Measures a top-level project exactly. */
   readonly #measure: (project: string) => Promise<Pick<NeededSize, 'bytes' | 'holdableBytes' | 'share'>>;
@@ -44,60 +50,75 @@ export class NameRelease {
     this.#measure = measure;
   }
 
-  /** For a full store: see `ReleaseNames`. @throws as `Replica.propose` */
+  /**
+   * Deletes a fraction of a project's names of one kind, because the store is full. See `ReleaseNames`.
+   * @throws as `Replica.propose`
+   */
   async releasePart(project: string, kind: NameKind, part: number): Promise<boolean> {
     const { names } = this.#member.replica.state;
     const ofKind = names
       .in(SPACE_OF_KIND[kind], project)
       .values()
       .filter((name) => kindOfName(name) === kind);
-    const candidates = await this.#inOrder(ofKind);
+    const candidates = await this.#candidatesAmong(ofKind);
     if (candidates.length === 0 && HOLDABLE_KINDS.includes(kind)) return await this.#releaseAboveShare(project);
     // The names may share most of their content, so their sizes say only how they compare with each other.
-    return await this.#delete(takeBytes(candidates, part * bytesOf(candidates)));
+    return await this.#delete(firstWithBytes(candidates, part * bytesOf(candidates)));
   }
 
   /**
-   * For a project at its limit: deletes names of it and of those below it that have these bytes, if there are enough.
-   * @param spared the names that must stay
-   * @returns whether any was deleted
+   * Makes room in a project that is at its limit, by deleting names with a total size of `bytes` from it and its
+   * subprojects. Deletes nothing if the candidates have fewer bytes.
+   * @param spared returns true for the names that must stay
+   * @returns whether any name was deleted
    * @throws as `Replica.propose`
    */
   async releaseBytes(project: string, bytes: number, spared: (name: ContentName) => boolean): Promise<boolean> {
-    const candidates = (await this.#below(project)).filter((name) => !spared(name));
-    return bytesOf(candidates) >= bytes && (await this.#delete(takeBytes(candidates, bytes)));
+    const candidates = (await this.#candidatesIn(project)).filter((name) => !spared(name));
+    return bytesOf(candidates) >= bytes && (await this.#delete(firstWithBytes(candidates, bytes)));
   }
 
-  /** For a project whose trees have too many entries: deletes the older half of its names. @throws as `Replica.propose` */
+  /**
+   * Deletes the older half of the names that may give way, in a project whose trees have too many entries.
+   * @throws as `Replica.propose`
+   */
   async releaseHalf(project: string): Promise<boolean> {
-    const candidates = await this.#below(project);
+    const candidates = await this.#candidatesIn(project);
     return await this.#delete(candidates.slice(0, Math.ceil(candidates.length / 2)));
   }
 
-  /** Keeps room in the limits that `apply` enforces, because nothing gives way there. @throws as `Replica.propose` */
+  /**
+   * Deletes names before the limits that `apply` enforces are reached, because `apply` lets nothing give way.
+   * @throws as `Replica.propose`
+   */
   async keepRoom(): Promise<void> {
     await this.#keepRoomForNames();
     await this.#keepRoomInProjects();
   }
 
-  /** A project's outputs fill its limit `storage` without being admitted, and then its jobs are refused. */
+  /**
+   * Deletes names of the projects that are close to their limit `storage`. Outputs fill that limit without passing
+   * admission, and the project's jobs would then be refused.
+   */
   async #keepRoomInProjects(): Promise<void> {
     const { state } = this.#member.replica;
     for (const [project, { limits }] of state.projects) {
       const { files } = storageOf(state, project);
       if (limits.storageBytes === null || files < limits.storageBytes * FULL_PART) continue;
-      await this.#delete(takeBytes(await this.#below(project), files - limits.storageBytes * TRIMMED_PART));
+      await this.#delete(firstWithBytes(await this.#candidatesIn(project), files - limits.storageBytes * TRIMMED_PART));
     }
   }
 
-  /** The projects with most names lose. */
+  /**
+   * Deletes names when the cluster is close to a limit on names. The projects with the most names lose theirs first.
+   */
   async #keepRoomForNames(): Promise<void> {
     const { state } = this.#member.replica;
     for (const limit of ['contentNames', 'allContentParts'] as const) {
       const { total } = state.holdings[limit];
       if (total < limitOf(state, limit) * FULL_PART) continue;
       const amountOf = AMOUNTS[limit];
-      const candidates = (await this.#inOrder(state.names.values())).filter((name) => amountOf(name) > 0);
+      const candidates = (await this.#candidatesAmong(state.names.values())).filter((name) => amountOf(name) > 0);
       const shares = new Shares();
       for (const name of candidates) shares.add(name.project, amountOf(name));
       const excess = Math.ceil(total - limitOf(state, limit) * TRIMMED_PART);
@@ -107,8 +128,9 @@ export class NameRelease {
   }
 
   /**
-   * Admission does not count the names that unfinished work holds, so they are protected only within the share of their
-   * project. Otherwise a team could fill the store with replaced images that its jobs name.
+   * Deletes holdable names of a top-level project that exceeds its share. Admission does not count the names that
+   * unfinished work holds, so they are protected only within the share of their project. Otherwise a team could fill
+   * the store with replaced images that its jobs name.
    */
   async #releaseAboveShare(project: string): Promise<boolean> {
     const team = topLevelOf(project);
@@ -116,23 +138,27 @@ export class NameRelease {
     const excess = bytes + holdableBytes - share;
     if (excess <= 0) return false;
     for (const held of ['spared', 'included'] as const) {
-      const candidates = (await this.#below(team, held)).filter(isHoldable);
-      if (candidates.length > 0) return await this.#delete(takeBytes(candidates, excess), held);
+      const candidates = (await this.#candidatesIn(team, held)).filter(isHoldable);
+      if (candidates.length > 0) return await this.#delete(firstWithBytes(candidates, excess), held);
     }
     return false;
   }
 
-  #below(project: string, held: HeldNames = 'spared'): Promise<readonly ContentName[]> {
+  /** Returns the names of a project and its subprojects that may give way, the least recently used first. */
+  #candidatesIn(project: string, held: HeldNames = 'spared'): Promise<readonly ContentName[]> {
     const { project: byProject } = this.#member.replica.state.names.by;
     const projects = byProject.terms().filter((term) => isInProject(String(term), project));
-    return this.#inOrder(
+    return this.#candidatesAmong(
       projects.flatMap((term) => byProject.of(term).from()),
       held,
     );
   }
 
-  /** The names that may give way now, the least recently used first. */
-  async #inOrder(names: IteratorObject<ContentName>, held: HeldNames = 'spared'): Promise<readonly ContentName[]> {
+  /** Returns those of the names that may give way now, the least recently used first. */
+  async #candidatesAmong(
+    names: IteratorObject<ContentName>,
+    held: HeldNames = 'spared',
+  ): Promise<readonly ContentName[]> {
     const candidates: ContentName[] = [];
     for (const [at, name] of names.toArray().entries()) {
       if (at > 0 && at % NAMES_PER_TURN === 0) await nextTurn();
@@ -151,7 +177,7 @@ export class NameRelease {
     );
   }
 
-  /** @returns whether any name is gone. One that was set again meanwhile stays. */
+  /** Deletes the names, and returns whether any is gone. A name that was set again meanwhile stays. */
   async #delete(names: readonly ContentName[], held: HeldNames = 'spared'): Promise<boolean> {
     const { replica, logger } = this.#member;
     for (let from = 0; from < names.length; from += LIMITS.namesAtOnce) {
@@ -178,8 +204,8 @@ function isHoldable(name: ContentName): boolean {
   return kind !== null && HOLDABLE_KINDS.includes(kind);
 }
 
-/** The first names that have these bytes together, and at least one. */
-function takeBytes(names: readonly ContentName[], bytes: number): readonly ContentName[] {
+/** Returns the first names whose sizes add up to at least `bytes`, and at least one name. */
+function firstWithBytes(names: readonly ContentName[], bytes: number): readonly ContentName[] {
   let sum = 0;
   const last = names.findIndex((name) => (sum += name.bytes) >= bytes);
   return last === -1 ? names : names.slice(0, last + 1);

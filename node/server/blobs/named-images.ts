@@ -6,7 +6,7 @@ import type { JobSpec } from '../../../src/jobs/spec.ts';
 
 /** Counts the specs that name each tag and manifest of the cluster's registry, as their image or that of a service. */
 export class NamedImages {
-  /** By the key of the name. */
+  /** The number of specs, by the key of the name. */
   readonly #counts = new Map<string, number>();
 
   has(name: NameReference): boolean {

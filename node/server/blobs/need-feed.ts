@@ -14,13 +14,13 @@ import { NamedImages } from './named-images.ts';
 import { exemptProjects, needsOfName, needsOfOutputs, needsOfSpec, readStorageLimits } from './storage-claims.ts';
 
 const RETRY_MS = 500;
-/** Names that are counted before other work of this thread continues, such as consensus. */
+/** The number of names that are counted before other work of this thread, such as consensus, continues. */
 const NAMES_PER_TURN = 2000;
 
 export interface NeedFeedDependencies {
   readonly layers: readonly NeedsOfLayer[];
   readonly jobs: {
-    /** Finds a job, unfinished or final. @returns null when there is none with this ID */
+    /** Returns an unfinished or final job, or null if there is none with this id. */
     find(id: JobId): Promise<Job | null>;
     readonly allOfGroup: NeedsContext['jobsOfGroup'];
   };
@@ -29,16 +29,16 @@ export interface NeedFeedDependencies {
 
 /** A job on which unfinished jobs depend. */
 interface Awaited {
-  /** The number of those jobs. */
+  /** The number of unfinished jobs that depend on the job. */
   dependents: number;
-  /** Empty until it has ended. */
+  /** The outputs of the job. The list is empty until the job has ended. */
   outputs: readonly Need[];
 }
 
 /**
- * Reports to the blob thread what must not be evicted: what names stand for, the inputs of unfinished jobs and of
- * schedules, the outputs of the jobs on which these depend, and what the work of layers needs. Each tree is reported once for
- * a project, however many jobs need it, and a job without files costs nothing.
+ * Reports to the blob thread what must not be evicted: the content of names, the inputs of unfinished jobs and of
+ * schedules, the outputs of the jobs on which unfinished jobs depend, and what the work of layers needs. Each tree is
+ * reported once for a project, however many jobs need it, and a job without files costs nothing.
  */
 export class NeedFeed {
   readonly #member: Member;
@@ -49,16 +49,16 @@ export class NeedFeed {
   /** The names that are counted, by key. */
   readonly #names = new Map<string, ContentName>();
   readonly #schedules = new Map<string, Schedule>();
-  /** What proposals need that are not applied yet. */
+  /** The needs of proposals that are not applied yet. */
   readonly #held = new Set<readonly Need[]>();
   #reported = Promise.withResolvers<void>();
   readonly #awaited = new Map<JobId, Awaited>();
   /** Jobs that were final before others depended on them. Their outputs are in the database. */
   readonly #unknown = new Set<JobId>();
-  /** `waiting`: the state may be older than what was acknowledged. */
+  /** While the feed is `waiting`, the replica's state may lack commands that were already acknowledged. */
   #state: 'waiting' | 'counting' | 'reporting' = 'waiting';
   #reportedFor = { exempt: 'none' as StorageLimits['exempt'], providers: 0 };
-  /** The names of the state that are still to be counted. Null: there are none. */
+  /** The names of the state that are still to be counted, or null if there are none. */
   #uncounted: MapIterator<[string, ContentName]> | null = null;
   #finding = false;
   #stopped = false;
@@ -98,7 +98,10 @@ export class NeedFeed {
     return this.#state === 'reporting';
   }
 
-  /** Resolves once it does. @throws as `barrier` */
+  /**
+   * Resolves once the blob thread knows what is needed.
+   * @throws as `barrier`
+   */
   async ready(): Promise<void> {
     await this.#catchUp();
     await this.#reported.promise;
@@ -109,8 +112,9 @@ export class NeedFeed {
   }
 
   /**
-   * Whether an unfinished job or a schedule names this tag or manifest, or a job has pushed it that still runs or belongs
-   * to unfinished work of a layer. That is assumed until the feed has caught up.
+   * Returns whether a tag or manifest is needed. It is needed if an unfinished job or a schedule names it, or if the
+   * job that pushed it is unfinished or belongs to unfinished work of a layer. Until the feed has caught up, every
+   * image counts as needed.
    */
   needsImage(image: ContentName): boolean {
     if (!this.isReporting || this.#images.has(image)) return true;
@@ -119,7 +123,10 @@ export class NeedFeed {
     return this.#member.replica.state.jobs.has(job) || this.#ofLayers.some((layer) => layer.hasJob(job));
   }
 
-  /** Counts content as needed before the state does. @returns the function that ends this */
+  /**
+   * Counts content as needed before the state does.
+   * @returns the function that ends the hold
+   */
   hold(needs: readonly Need[]): () => void {
     const held = [...needs];
     this.#held.add(held);
@@ -143,7 +150,7 @@ export class NeedFeed {
     this.#report();
   }
 
-  /** The whole state was replaced. */
+  /** Counts everything again, because a snapshot has replaced the whole state. */
   restored(): void {
     if (this.#state !== 'waiting') this.#count();
   }
@@ -162,7 +169,7 @@ export class NeedFeed {
     this.#state = 'counting';
     const { jobs, names, schedules } = this.#member.replica.state;
     this.#uncounted = names.entries();
-    for (const job of jobs.values()) this.#enter(job);
+    for (const job of jobs.values()) this.#addJob(job);
     for (const [key, schedule] of schedules) this.#onSchedule(key, schedule);
     for (const layer of this.#ofLayers) layer.count();
     for (const held of this.#held) this.#add(held);
@@ -170,12 +177,16 @@ export class NeedFeed {
     void this.#countNames(this.#uncounted);
   }
 
-  /** A month of history takes seconds. Names may change meanwhile, because one that is seen twice counts once. */
+  /**
+   * Counts the names over several turns of the event loop, because a month of history takes seconds. Names may change
+   * meanwhile, since a name that is seen twice counts once.
+   */
   async #countNames(names: MapIterator<[string, ContentName]>): Promise<void> {
     let counted = 0;
     for (const [key, name] of names) {
       this.#onName(key, name);
-      if ((counted += 1) % NAMES_PER_TURN === 0) await nextTurn();
+      counted += 1;
+      if (counted % NAMES_PER_TURN === 0) await nextTurn();
       if (this.#stopped || this.#uncounted !== names) return;
     }
     this.#uncounted = null;
@@ -185,11 +196,11 @@ export class NeedFeed {
   #onJob(job: Job, before: Job['state'] | null): void {
     const wasFinal = before === null || isFinalState(before);
     if (!isFinal(job)) {
-      if (wasFinal) this.#enter(job);
+      if (wasFinal) this.#addJob(job);
       return;
     }
-    this.#ended(job);
-    if (!wasFinal) this.#leave(job);
+    this.#countOutputs(job);
+    if (!wasFinal) this.#dropJob(job);
   }
 
   #onName(key: string, name: ContentName | null): void {
@@ -231,7 +242,7 @@ export class NeedFeed {
     this.#drop(before);
   }
 
-  #enter({ spec, plan }: Job): void {
+  #addJob({ spec, plan }: Job): void {
     this.#addSpec(spec);
     for (const { job: id } of plan.dependsOn) {
       const known = this.#awaited.get(id);
@@ -244,18 +255,20 @@ export class NeedFeed {
     }
   }
 
-  /** Reverses `enter`. */
-  #leave({ spec, plan }: Job): void {
+  /** Reverses `#addJob`. */
+  #dropJob({ spec, plan }: Job): void {
     this.#dropSpec(spec);
     for (const { job: id } of plan.dependsOn) {
       const known = this.#awaited.get(id);
-      if (known === undefined || (known.dependents -= 1) > 0) continue;
+      if (known === undefined) continue;
+      known.dependents -= 1;
+      if (known.dependents > 0) continue;
       this.#awaited.delete(id);
       this.#drop(known.outputs);
     }
   }
 
-  #ended(job: Job): void {
+  #countOutputs(job: Job): void {
     const awaited = this.#awaited.get(job.id);
     if (awaited === undefined) return;
     const outputs = needsOfOutputs(job);
@@ -292,7 +305,9 @@ export class NeedFeed {
     }
   }
 
-  /** Jobs are looked up one after another, because there may be many after a start. */
+  /**
+   * Reads the outputs of the unknown jobs. The lookups run one after another, because there may be many after a start.
+   */
   async #findUnknown(): Promise<void> {
     if (this.#finding) return;
     this.#finding = true;
@@ -303,7 +318,7 @@ export class NeedFeed {
       });
       if (this.#stopped) return;
       if (!this.#unknown.delete(id)) continue;
-      if (job !== null && isFinal(job)) this.#ended(job);
+      if (job !== null && isFinal(job)) this.#countOutputs(job);
     }
     this.#finding = false;
     this.#report();
@@ -323,13 +338,16 @@ class NeededCounts {
   add(need: Need): void {
     const key = keyOfNeed(need);
     const counted = this.#counts.getOrInsert(key, { need, count: 0 });
-    if ((counted.count += 1) === 1 && !this.#dropped.delete(key)) this.#added.set(key, need);
+    counted.count += 1;
+    if (counted.count === 1 && !this.#dropped.delete(key)) this.#added.set(key, need);
   }
 
   drop(need: Need): void {
     const key = keyOfNeed(need);
     const counted = this.#counts.get(key);
-    if (counted === undefined || (counted.count -= 1) > 0) return;
+    if (counted === undefined) return;
+    counted.count -= 1;
+    if (counted.count > 0) return;
     this.#counts.delete(key);
     if (!this.#added.delete(key)) this.#dropped.set(key, need);
   }
@@ -338,14 +356,14 @@ class NeededCounts {
     for (const map of [this.#counts, this.#added, this.#dropped]) map.clear();
   }
 
-  /** Everything that is needed. */
+  /** Returns everything that is needed, and forgets the collected changes. */
   takeAll(): NeededChange {
     this.#added.clear();
     this.#dropped.clear();
     return { kind: 'all', needed: Array.from(this.#counts.values(), ({ need }) => need) };
   }
 
-  /** What has changed since the last call of this or `takeAll`; null for nothing. */
+  /** Returns what has changed since the last call of this method or of `takeAll`, or null if nothing has. */
   take(): NeededChange | null {
     if (this.#added.size === 0 && this.#dropped.size === 0) return null;
     const change = { kind: 'some', added: [...this.#added.values()], dropped: [...this.#dropped.values()] } as const;

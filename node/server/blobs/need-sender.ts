@@ -11,9 +11,9 @@ export const NEEDS_PER_MESSAGE = 4000;
 type NeedReceiver = Pick<BlobThreadCalls, 'stageNeeds' | 'needAll'>;
 
 /**
- * Sends the changes of needs to the blob thread, in order. A whole set goes in parts, because copying it at once can stop
- * consensus for seconds. The set takes effect with its last message, which also has the changes that were made meanwhile.
- * So no eviction sees a part of the set.
+ * Sends the changes of needs to the blob thread, in order. A whole set is sent in parts, because copying it at once can
+ * stop consensus for seconds. The set takes effect with its last message, which also has the changes that were made
+ * meanwhile, so no eviction sees a partial set.
  */
 export class NeedSender {
   readonly #thread: NeedReceiver;

@@ -54,7 +54,10 @@ export interface OpenedBlobs {
 
 const COUNT_NAMES_EVERY_MS = 60_000;
 
-/** @throws as `startBlobClient` */
+/**
+ * Starts the blob thread, and builds the duties that connect it to the replica.
+ * @throws as `startBlobClient`
+ */
 export async function openBlobs(
   member: MemberWithFolder,
   { membership, jobs, bucketCredentials }: OpenBlobsDependencies,

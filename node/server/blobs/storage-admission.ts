@@ -30,9 +30,11 @@ type Propose = Parameters<ProposalGate['pass']>[2];
 export class StorageAdmission implements ProposalGate {
   readonly #member: Member;
   readonly #dependencies: StorageAdmissionDependencies;
-  /** By top-level project: each claim is measured together with those that were admitted before it. */
+  /**
+   * One lock per top-level project, so that each claim is measured together with those that were admitted before it.
+   */
   readonly #locks = new KeyedLock<string>(topLevelOf);
-  /** By principal: resolves once its latest submissions were proposed. */
+  /** For each principal, a promise that resolves once its latest submissions were proposed. */
   readonly #submitting = new Map<string, Promise<void>>();
 
   constructor(member: Member, dependencies: StorageAdmissionDependencies) {
@@ -47,7 +49,10 @@ export class StorageAdmission implements ProposalGate {
     return mustWait || keepsContent ? this.#pass(principal, commands, propose) : propose(commands);
   }
 
-  /** The bytes of the inputs of these projects, each with all below it. `stale`: 0 until this node has caught up. */
+  /**
+   * Returns the bytes of the inputs of each project, including its subprojects. With the consistency `stale`, the sizes
+   * are 0 until this node has caught up.
+   */
   async inputsOf(projects: readonly string[], consistency: Consistency): Promise<readonly number[]> {
     const { feed, blobs } = this.#dependencies;
     if (!feed.isReporting && consistency !== 'stale') await feed.ready();
@@ -68,7 +73,10 @@ export class StorageAdmission implements ProposalGate {
     return refusals.map((refusal) => refusal ?? (answers.next().value as CommandResult));
   }
 
-  /** Submissions reach the log in the order of the calls, because a job may depend on one that is still being measured. */
+  /**
+   * Runs `work`, which must wait for `before` before it proposes. Submissions thus reach the log in the order of the
+   * calls, because a job may depend on one that is still being measured.
+   */
   async #inOrder<Result>(
     { id }: Principal,
     commands: readonly Command[],
@@ -87,7 +95,10 @@ export class StorageAdmission implements ProposalGate {
     }
   }
 
-  /** After one refusal, a project gets the same one for all further new content of the proposal, without measuring. */
+  /**
+   * Returns the refusal of each command, or null for one that is admitted. After its first refusal, a project gets the
+   * same refusal for all further new content of the proposal, without being measured again.
+   */
   async #admitAll(
     principal: Principal,
     commands: readonly Command[],
@@ -118,7 +129,10 @@ export class StorageAdmission implements ProposalGate {
     return refusals;
   }
 
-  /** @param release ends the hold on the content of the claim */
+  /**
+   * Measures a claim, and deletes names to make room if that helps. Returns the refusal, or null if the claim fits.
+   * @param release ends the hold on the content of the claim
+   */
   async #check(claim: Claim, release: () => void): Promise<Refusal | null> {
     const { replica } = this.#member;
     const { blobs } = this.#dependencies;
@@ -127,7 +141,7 @@ export class StorageAdmission implements ProposalGate {
     await replica.barrier();
     for (;;) {
       const size = await blobs.measure(project, 'exact');
-      const quota = this.#quotaInTheWay(claim, size);
+      const quota = this.#exceededQuota(claim, size);
       if (quota === null && isWithinShare(claim, size) && !size.hasTooManyEntries) return null;
       if (await this.#makeRoom(claim, quota, size)) continue;
       release();
@@ -135,7 +149,7 @@ export class StorageAdmission implements ProposalGate {
     }
   }
 
-  /** By figures that may be too high, but need only what is new to be read. */
+  /** Returns whether a claim fits by figures that may be too high, but for which only new content must be read. */
   async #surelyFits(claim: Claim): Promise<boolean> {
     const { replica } = this.#member;
     const { blobs } = this.#dependencies;
@@ -144,12 +158,12 @@ export class StorageAdmission implements ProposalGate {
     if (use === 'names') await replica.barrier();
     const size = await blobs.measure(project, use === 'names' ? 'all' : 'jobs');
     const unread = use === 'names' ? 0 : replica.state.names.bytes.of(topLevelOf(project));
-    if (size.hasTooManyEntries || this.#quotaInTheWay(claim, size) !== null) return false;
+    if (size.hasTooManyEntries || this.#exceededQuota(claim, size) !== null) return false;
     if (isWithinShare(claim, { ...size, bytes: size.bytes + unread })) return true;
     return unread > 0 && (await blobs.measure(project, 'all')).bytes <= size.share;
   }
 
-  #quotaInTheWay({ project, use, namedBytes }: Claim, { inputs }: NeededSize): Quota | null {
+  #exceededQuota({ project, use, namedBytes }: Claim, { inputs }: NeededSize): Quota | null {
     const { state } = this.#member.replica;
     if (use === 'names' && namedBytes <= 0) return null;
     return findAbove(state, project, (name, { storageBytes }) => {
@@ -158,7 +172,7 @@ export class StorageAdmission implements ProposalGate {
     });
   }
 
-  /** Deletes names that give way, if that can let the claim pass. @returns whether any was deleted */
+  /** Deletes names that give way, if that can let the claim pass. Returns whether any name was deleted. */
   async #makeRoom(claim: Claim, quota: Quota | null, size: NeededSize): Promise<boolean> {
     const { names } = this.#dependencies;
     if (!claim.mayReleaseNames || !isWithinShare(claim, size)) return false;
@@ -167,7 +181,11 @@ export class StorageAdmission implements ProposalGate {
     return await names.releaseBytes(quota.project, quota.bytes - quota.value, (name) => claim.names.has(nameKey(name)));
   }
 
-  /** @param wanted with the content of the claim @param now without it */
+  /**
+   * Returns the refusal of a claim that does not fit.
+   * @param wanted the size of the project with the content of the claim
+   * @param now the size without that content
+   */
   #refusal(claim: Claim, quota: Quota | null, wanted: NeededSize, now: NeededSize): Refusal {
     if (quota !== null) {
       const { project: name, value, bytes } = quota;
@@ -186,7 +204,7 @@ export class StorageAdmission implements ProposalGate {
   }
 }
 
-/** A limit `storage`, and what its project would store. */
+/** The limit `storage` of a project, and the bytes that the project would store with the claim. */
 interface Quota {
   readonly project: string;
   readonly value: number;
@@ -202,6 +220,7 @@ function inputsIn(inputs: NeededSize['inputs'], project: string): number {
   return inputs.entries().reduce((sum, [name, bytes]) => (isInProject(name, project) ? sum + bytes : sum), 0);
 }
 
+/** Returns whether the commands submit jobs that may depend on earlier submissions. */
 function mayFollowOthers(commands: readonly Command[]): boolean {
   const [first] = commands;
   if (first?.kind !== 'submit') return false;

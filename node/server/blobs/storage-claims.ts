@@ -23,19 +23,19 @@ export type TeamsState = Pick<ClusterState, 'projects' | 'tokens' | 'identityPro
 
 const NONE: readonly Need[] = [];
 
-/** What a job or a schedule keeps from eviction by its spec. */
+/** Returns the content that the spec of a job or schedule keeps from eviction. */
 export function needsOfSpec({ inputs, project = DEFAULT_NAME }: JobSpec): readonly Need[] {
   const digest = inputs?.rootDigest;
   return digest === undefined ? NONE : [{ project, use: 'inputs', content: 'tree', digest }];
 }
 
-/** The outputs of the last attempt. */
+/** Returns the needs for the outputs of a job's last attempt. */
 export function needsOfOutputs({ past, plan: { project } }: Job): readonly Need[] {
   const digest = past.at(-1)?.outputs?.rootDigest;
   return digest === undefined ? NONE : [{ project, use: 'outputs', content: 'tree', digest }];
 }
 
-/** The jobs that get these trees as inputs have the same needs, so the trees count once. */
+/** Returns the needs for input trees. The jobs that get these trees have equal needs, so the trees count once. */
 export function needsOfTrees(project: string, digests: readonly string[]): readonly Need[] {
   return digests.map((digest) => ({ project, use: 'inputs', content: 'tree', digest }));
 }
@@ -54,8 +54,9 @@ export function readStorageLimits(state: TeamsState): StorageLimits {
 }
 
 /**
- * A cluster in which no project has settings is taken to be that of one team. If no caller can be limited to projects
- * either, each can choose any project, and shares would protect nobody.
+ * Returns which projects are exempt from shares. A cluster in which no project has settings is assumed to belong to one
+ * team. If no caller can be limited to projects either, every caller can choose any project, and shares would protect
+ * nobody.
  */
 export function exemptProjects({ projects, tokens, identityProviders }: TeamsState): StorageLimits['exempt'] {
   if (projects.size > 0) return 'none';
@@ -68,31 +69,35 @@ export interface Claim {
   readonly project: string;
   readonly use: 'inputs' | 'names';
   readonly needs: readonly Need[];
-  /** The keys of the names that it sets. */
+  /** The keys of the names that the command sets. */
   readonly names: ReadonlySet<string>;
-  /** By how much the size of the project's names changes in the state. */
+  /** The number of bytes by which the size of the project's names changes in the state. */
   readonly namedBytes: number;
-  /** Whether other names of the project may give way for it. */
+  /** Whether other names of the project may give way for the claim. */
   readonly mayReleaseNames: boolean;
 }
 
 type NameChange = Extract<KeptByCommand, { readonly kind: 'names' }>;
 
-/** The firings of a schedule keep nothing, because the schedule keeps their inputs already. */
+/**
+ * Returns the content that a command keeps from eviction, or null if it keeps none. The firings of a schedule keep
+ * nothing, because the schedule keeps their inputs already.
+ */
 export function keptBy(state: ClusterState, command: Command): KeptByCommand | null {
   return definitionOf(state, command)?.keeps?.(command, state) ?? null;
 }
 
 /**
- * The claims that have to be measured. A caller without the permission has none: `apply` refuses its command, and it must
- * not learn what the project stores.
+ * Returns the claims of a command that have to be measured. A caller without the permission has none: `apply` refuses
+ * its command, and the caller must not learn what the project stores.
  */
 export function claimsOf(state: ClusterState, principal: Principal, command: Command): readonly Claim[] {
   const kept = keptBy(state, command);
   if (kept === null) return [];
   const caller = identify(state, principal, state.cluster?.clock ?? 0);
   if (isRefusal(caller)) return [];
-  const claims = kept.kind === 'names' ? ofNames(state, caller, kept) : ofInputs(caller, inputsOf(caller, kept));
+  const claims =
+    kept.kind === 'names' ? claimsOfNames(state, caller, kept) : claimsOfInputs(caller, inputsOf(caller, kept));
   const exempt = exemptProjects(state);
   return claims.filter(({ project }) => !isExempt(topLevelOf(project), exempt));
 }
@@ -104,20 +109,23 @@ function inputsOf(caller: Caller, kept: Exclude<KeptByCommand, NameChange>): rea
   return isRefusal(limited) ? NONE : needsOfSpec(limited.spec);
 }
 
-/** @param needs of one project */
-function ofInputs(caller: Caller, needs: readonly Need[]): readonly Claim[] {
+/** @param needs needs that all belong to one project */
+function claimsOfInputs(caller: Caller, needs: readonly Need[]): readonly Claim[] {
   const project = needs[0]?.project;
   if (project === undefined || !mayIn(caller, 'jobs:write', project)) return [];
   return [{ project, use: 'inputs', needs, names: new Set(), namedBytes: 0, mayReleaseNames: true }];
 }
 
-/** An index that lists replaced images makes their layers count towards the share again. */
+/**
+ * Returns the needs of a new name and of the replaced images that it restores. An index that lists replaced images
+ * makes their layers count towards the share again.
+ */
 function needsOfPush(names: ClusterState['names'], name: NewName): readonly Need[] {
   const restored = name.space === IMAGE_SPACE ? restoredWith(names, name) : [];
   return [name, ...restored.map(({ replaced: _, ...lasting }) => lasting)].flatMap(needsOfName);
 }
 
-function ofNames({ names }: ClusterState, caller: Caller, { set, deleted }: NameChange): readonly Claim[] {
+function claimsOfNames({ names }: ClusterState, caller: Caller, { set, deleted }: NameChange): readonly Claim[] {
   const isPermitted = set.every(({ project }) => mayIn(caller, 'blobs:write', project));
   if (!isPermitted || (caller.kind !== 'system' && permitNames(caller, set) !== null)) return [];
   const removed = [...new Set([...set, ...deleted].map(nameKey))].flatMap((key) => names.get(key) ?? []);
