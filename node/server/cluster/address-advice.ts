@@ -1,14 +1,15 @@
 import { type Duty, periodicDuty } from '../member/duty.ts';
 import type { Member } from '../member/member.ts';
 
-/** Members that can reach each other have usually announced their new addresses by then. */
+/** Members that can reach each other have usually announced their new addresses after this time. */
 const REVIEW_MS = 5_000;
 
-/** Warns while this node has an address that the others cannot know, and finds too few of them at theirs. */
+/** Warns while this node has an address that the others cannot know, and does not reach them all at their old ones. */
 export function addressWatch(member: Member): Duty {
   return periodicDuty(REVIEW_MS, () => member.warnings.set('addressChanged', addressAdvice(member)));
 }
 
+/** Returns advice for a node that has moved and has no leader, or null if this node needs none. */
 export function addressAdvice({ self, replica, network }: Member): string | null {
   const { nodes } = replica.state;
   const announced = nodes.get(self)?.addresses;

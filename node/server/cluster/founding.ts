@@ -37,7 +37,7 @@ export type Founding =
       readonly clusterId: string;
       readonly keys: KeyRing;
       readonly token: JoinToken;
-      /** Set when the node returns with a new ID. */
+      /** The former identity of a node that returns with a new id, or null for a new node. */
       readonly succession: Succession | null;
     };
 
@@ -79,8 +79,9 @@ async function bindCluster(
 }
 
 /**
- * Joins the cluster if necessary. @returns the members that accepted this node, which are the only ones it knows until
- * its log has arrived; empty for the node that created the cluster
+ * Joins the cluster if necessary.
+ * @returns the members that accepted this node, which are the only ones it knows until its log has arrived; empty for
+ * the node that created the cluster
  */
 export async function introduce(
   folder: DataFolder,
@@ -133,9 +134,9 @@ export interface CreatedTokens {
 /**
  * Writes the first entry of a new cluster with its first two tokens. The tokens are in the data folder before they are
  * in the log, so a crash in between loses nothing: the next start proposes the same ones. A node with other members
- * does not write the entry and does not wait: the others joined with a token of the log, so the log has its first
- * entry, and they may be offline.
- * @returns null when the cluster already has its first entry
+ * does not write the entry and does not wait for them, since they may be offline. They joined with a token from the
+ * log, so the log already has its first entry.
+ * @returns the tokens, or null if the cluster already has its first entry
  */
 export async function createCluster(
   parts: {
@@ -150,8 +151,8 @@ export async function createCluster(
   if ([...membersOf(replica.consensus.configuration)].some((id) => id !== network.self)) return null;
   await replica.barrier();
   if (replica.state.cluster !== null) return null;
-  const adminToken = await once(folder, ADMIN_TOKEN, () => formatToken(makeToken()));
-  const joinToken = await once(folder, JOIN_TOKEN, () =>
+  const adminToken = await readOrCreateToken(folder, ADMIN_TOKEN, () => formatToken(makeToken()));
+  const joinToken = await readOrCreateToken(folder, JOIN_TOKEN, () =>
     formatJoinToken(founding, network, makeToken(), Date.now() + FIRST_JOIN_TOKEN.ttlMs),
   );
   const admin = parseToken(adminToken);
@@ -190,7 +191,11 @@ export function formatJoinToken(
   });
 }
 
-async function once(folder: DataFolder, name: 'admin.token' | 'join.token', make: () => string): Promise<string> {
+async function readOrCreateToken(
+  folder: DataFolder,
+  name: 'admin.token' | 'join.token',
+  make: () => string,
+): Promise<string> {
   const known = await folder.readSecret(name);
   if (known !== null) return known.trim();
   const made = make();
@@ -198,7 +203,10 @@ async function once(folder: DataFolder, name: 'admin.token' | 'join.token', make
   return made;
 }
 
-/** Addresses given in addition to the token are tried after those in it, which may belong to a node that is gone. */
+/**
+ * Returns the configured join token, or null. Addresses that are given in addition are tried after those in the token,
+ * which may belong to a node that is gone.
+ */
 function joinTokenOf(config: NodeConfig): JoinToken | null {
   const text = config.join.find((item) => item.startsWith(JOIN_TOKEN_PREFIX));
   if (text === undefined) return null;

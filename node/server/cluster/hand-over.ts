@@ -2,7 +2,7 @@ import { sleep } from '../../../src/async/sleep.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { Replica } from '../replica/replica.ts';
 
-/** Longer than an election takes. A stopping node does not wait longer than this for the new leader. */
+/** The longest time for which a stopping node waits for the new leader. It is longer than an election takes. */
 const DEADLINE_MS = 1_000;
 const POLL_MS = 5;
 
@@ -21,6 +21,7 @@ export async function handOver(replica: LeadingReplica, deadlineMs = DEADLINE_MS
   try {
     await replica.transfer(target);
   } catch {
+    // Without a transfer, the other members elect a leader after their election timeout.
     return;
   }
   // This node keeps running until it knows the new leader, because its clients still send proposals to it.

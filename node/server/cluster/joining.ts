@@ -25,7 +25,9 @@ import type { KnownMembers } from './membership.ts';
 const CHANGE_RETRIES = 49;
 const CHANGE_PAUSE_MS = 200;
 
-/** Enough for an election or a busy member, and few enough that a wrong address or key is reported soon. */
+/**
+ * The retries outlast an election or a busy member, but are few enough that a wrong address or key is reported soon.
+ */
 const JOIN_RETRIES = { count: 4, minMs: 500, maxMs: 2000 } as const;
 
 const SECRET_MAX = 256;
@@ -40,18 +42,18 @@ const joinRequest = z.object({
 });
 type JoinRequest = z.output<typeof joinRequest>;
 
-/** `level` is that of the cluster; older versions, which know only the first, do not send it. */
+/** The answer to a join request. `level` is that of the cluster; versions that know only level 1 do not send it. */
 const JOIN_ANSWER = answerCodec(
   z.object({
     clusterId: z.string(),
     members,
     level: count.default(1),
-    /** What jobs from before a rotation, and the secrets of a backup, still need. */
+    /** The keys that jobs from before a rotation, and the secrets of a backup, still need. */
     otherKeys: otherKeysSchema.default([]),
   }),
 );
 
-/** Sent instead of a join request by a node that does not know whether it is still a member. */
+/** The request with which a node asks whether it is still a member. */
 const standingRequest = z.object({ ask: z.literal('standing') });
 
 /** Asks whether a join would be accepted. It lacks fields of a join request, so that earlier versions refuse it. */
@@ -70,8 +72,8 @@ const TRIAL_ANSWER = answerCodec(z.object({ accepted: z.literal(true) }));
 const STANDING_ANSWER = answerCodec(z.object({ standing: z.enum(['member', 'none']) }));
 
 /**
- * On a member: handles a request from a node that is not known as a member. @throws Rejection `joinRefused` and others;
- * Fault `noLeader` and others
+ * Handles, on a member, a request from a node that is not known as a member.
+ * @throws Rejection `joinRefused` and others; Fault `noLeader` and others
  */
 export async function answerNonMember(parts: JoinParts, from: NodeId, body: Uint8Array): Promise<Uint8Array> {
   const request = REQUEST.decode(body);
@@ -102,7 +104,10 @@ async function answerStanding(replica: Replica, node: NodeId): Promise<Uint8Arra
   return STANDING_ANSWER.encode({ standing: isMember(replica, node) ? 'member' : 'none' });
 }
 
-/** On a former member: asks whether it is still a member. @throws as `PeerNetwork.join` */
+/**
+ * Asks the members whether this node still belongs to the cluster.
+ * @throws as `PeerNetwork.join`
+ */
 export async function requestStanding(
   network: Pick<PeerNetwork, 'join'>,
   addresses: readonly string[],
@@ -152,7 +157,7 @@ async function answerJoin(parts: JoinParts, from: NodeId, request: JoinRequest):
   if (succession !== null && succession.former !== from && !isRunning(network, succession.former))
     await removeFormer(replica, succession.former);
   await changeRole(replica, from, 'learner');
-  // This is checked again, because only now this member has certainly applied every earlier membership change.
+  // The check is repeated, because only now has this member certainly applied every earlier membership change.
   refuseVoter(replica, from);
   const known = new Map(parts.members()).set(network.self, network.addresses());
   known.delete(from);
@@ -172,7 +177,7 @@ export interface JoinDependencies {
 }
 
 /**
- * On the new node: sends the join request, and repeats it after errors that may be temporary.
+ * Sends the join request of a new node, and repeats it after errors that may be temporary.
  * @throws the Rejection or Fault of the last attempt; the reason of the signal
  */
 export async function join(
@@ -199,14 +204,15 @@ export async function join(
 }
 
 /**
- * A failed handshake may mean a slow member instead of a wrong key, and `wrongCluster` a member that is still starting.
+ * Returns whether a join may succeed later. A failed handshake may mean a slow member instead of a wrong key, and
+ * `wrongCluster` may come from a member that is still starting.
  */
 function mayBeTemporary(error: unknown): error is Fault | Rejection {
   if (error instanceof Fault) return error.retryable;
   return error instanceof Rejection && (error.code === 'changeInProgress' || error.code === 'wrongCluster');
 }
 
-/** A former member that still runs is the original of a copied data folder, and stays. */
+/** Returns whether a former member still runs. Such a member is the original of a copied data folder, and stays. */
 function isRunning(network: PeerNetwork, member: NodeId): boolean {
   return member === network.self || network.connected().includes(member);
 }
@@ -217,7 +223,10 @@ async function removeFormer(replica: Replica, former: NodeId): Promise<void> {
   throwIfRefused(await replica.propose(SYSTEM, [{ kind: 'forgetNode', node: former }]));
 }
 
-/** Retries, because only one membership change can be in progress and another node may be making one. */
+/**
+ * Adds a node as a learner or removes it. The change is retried, because only one membership change can be in progress
+ * and another node may be making one.
+ */
 async function changeRole(replica: Replica, node: NodeId, role: 'learner' | 'none'): Promise<void> {
   const change = async (): Promise<void> => {
     if (isMember(replica, node) !== (role === 'learner')) await replica.changeMembership(node, role);
@@ -231,14 +240,18 @@ async function changeRole(replica: Replica, node: NodeId, role: 'learner' | 'non
 }
 
 /**
- * A voter has run before. If its log is gone, it may have forgotten a vote, so it must not return with the same ID.
+ * Refuses a node that is already a voter. A voter has run before, and if its log is gone it may have forgotten a vote,
+ * so it must not return with the same id.
  */
 function refuseVoter(replica: Replica, node: NodeId): void {
   if (!isVoter(replica.consensus.configuration, node)) return;
   throw new Rejection('joinRefused', 'the cluster has a voter with the key of this node: use an empty data folder');
 }
 
-/** An older program would skip what it does not know in the log. */
+/**
+ * Refuses a version that does not support the cluster's level, because it would skip log commands that it does not
+ * know.
+ */
 function refuseOlder(replica: Replica, version: string): void {
   const level = levelOf(replica.state);
   if (levelOfVersion(version) >= level) return;

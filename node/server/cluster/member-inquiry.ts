@@ -14,7 +14,7 @@ const HAND_OVER_MS = 30_000;
 /** Queries the leader and other members for information that is not in the replicated state. */
 export class MemberInquiry {
   readonly #member: Member;
-  /** The report of this node while it is the leader, otherwise null. */
+  /** Returns the report of this node while it is the leader, and otherwise null. */
   readonly #reportHere: () => MemberReport | null;
   readonly #waits: Pick<InputWaits, 'reasonOf'>;
 
@@ -24,7 +24,10 @@ export class MemberInquiry {
     this.#waits = waits;
   }
 
-  /** The report of the leader. @throws Fault `noLeader`, `notLeader`, `peerUnreachable`, `timedOut` */
+  /**
+   * Returns the leader's report on the members.
+   * @throws Fault `noLeader`, `notLeader`, `peerUnreachable`, `timedOut`
+   */
   async report(): Promise<MemberReport> {
     const { self, replica, network } = this.#member;
     const { leader } = replica;
@@ -37,7 +40,7 @@ export class MemberInquiry {
 
   /**
    * Lets a member hand over blobs for a while.
-   * @returns how many are left; 0 when it is of an older version, null when it is unreachable
+   * @returns the number of blobs that are left; 0 if the member is of an older version, null if it is unreachable
    */
   async handOver(id: NodeId): Promise<number | null> {
     const { network } = this.#member;
@@ -50,7 +53,7 @@ export class MemberInquiry {
     }
   }
 
-  /** Why an attempt cannot start; null if there is no reason or its member does not report one. */
+  /** Returns why an attempt cannot start, or null if there is no reason or its member does not report one. */
   async attemptWait(runner: NodeId, attempt: AttemptKey): Promise<string | null> {
     const { self, network } = this.#member;
     if (runner === self) return this.#waits.reasonOf(attempt);
@@ -62,7 +65,7 @@ export class MemberInquiry {
     return answer?.reason ?? null;
   }
 
-  /** The log positions of the members; those that do not answer soon are left out. */
+  /** Returns the log positions of the members. Members that do not answer soon are left out. */
   async positions(of: readonly NodeId[]): Promise<ReadonlyMap<NodeId, MemberPosition>> {
     const { network } = this.#member;
     const connected = new Set(network.connected());

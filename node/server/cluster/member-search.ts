@@ -43,7 +43,9 @@ export class MemberSearch {
     this.#timer = null;
   }
 
-  /** For a node that has just caught up: reported members that its log lacks have been removed. */
+  /**
+   * Drops the reported members. A node calls this once it has caught up: those that its log lacks have been removed.
+   */
   forget(): void {
     this.#update(new Map());
   }

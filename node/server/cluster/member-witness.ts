@@ -17,12 +17,17 @@ import type { Replica } from '../replica/replica.ts';
 import { seal, unseal } from '../storage/sealed.ts';
 
 const PROMISES_FILE = 'promises';
-/** A crash of this node forgets the promises that it has seen in this time. */
+/**
+ * The interval between writes of the promises. A crash of this node loses those that it has seen since the last write.
+ */
 const REVIEW_MS = 10_000;
-/** How long the status names a copy although its member is connected. */
+/** How long the warning about a copy stays even though the copied member is connected. */
 const WARNING_MS = 60 * 60 * 1000;
 
-/** A member that continues as another cluster keeps its id, and its positions there cannot be compared with these. */
+/**
+ * The content of the file. It names the cluster, because a member that continues as another cluster keeps its id, and
+ * its positions there cannot be compared with the earlier ones.
+ */
 const storedPromises = z.object({ clusterId: z.string(), members: z.array(z.tuple([nodeId, promisesSchema])) });
 
 const FINDINGS: Readonly<Record<CopyKind, string>> = {
@@ -42,15 +47,15 @@ export interface MemberWitnessOptions {
   readonly clusterId: string;
 }
 
-interface Member {
+interface WitnessMember {
   readonly replica: Pick<Replica, 'position' | 'consensus' | 'state'>;
   readonly network: Pick<PeerNetwork, 'connected' | 'onConnectivity'>;
 }
 
 /**
- * Remembers what the other members have promised. A data folder cannot know that it has gone back in time, so the
- * other members must. Knowing too little only lets a copy pass, so the file is written late, and ignored if it is
- * damaged.
+ * Remembers what the other members have promised. A member cannot know that its data folder has gone back in time, so
+ * the other members must detect that. Knowing too little only lets a copy pass, so the file is written late, and is
+ * ignored if it is damaged.
  */
 export class MemberWitness implements Witness {
   readonly #dependencies: MemberWitnessDependencies;
@@ -60,7 +65,7 @@ export class MemberWitness implements Witness {
   readonly #copies = new Map<NodeId, number>();
   readonly #refusal = Promise.withResolvers<CopyRefusal>();
   readonly #writes = new Semaphore(1);
-  #member: Member | null = null;
+  #member: WitnessMember | null = null;
   #timer: Repeating | null = null;
   #stored = '';
 
@@ -82,8 +87,8 @@ export class MemberWitness implements Witness {
     return this.#refusal.promise;
   }
 
-  /** Must be called before the network has members. */
-  start(member: Member): void {
+  /** Starts to observe the members. This must be called before the network has members. */
+  start(member: WitnessMember): void {
     this.#member = member;
     member.network.onConnectivity(() => this.#observeAcknowledgements());
     this.#timer = every(REVIEW_MS, () => void this.review());
@@ -136,7 +141,7 @@ export class MemberWitness implements Witness {
     await this.#store();
   }
 
-  /** A leader also knows what the others have acknowledged since their last answer to a ping. */
+  /** Records, on a leader, what the others have acknowledged since their last answer to a ping. */
   #observeAcknowledgements(): void {
     const { consensus } = this.#started().replica;
     for (const { peer, matchIndex } of consensus.progress()) {
@@ -144,7 +149,7 @@ export class MemberWitness implements Witness {
     }
   }
 
-  #started(): Member {
+  #started(): WitnessMember {
     assert(this.#member !== null, 'the witness is started before the network has members');
     return this.#member;
   }

@@ -14,6 +14,7 @@ const RETRY_PAUSE_MS = 500;
 const ANNOUNCED = ['http', 'version', 'engines', 'platform'] as const;
 type Announcement = Pick<NodeRecord, (typeof ANNOUNCED)[number]>;
 
+/** The addresses of each member, by its id. */
 export type KnownMembers = ReadonlyMap<NodeId, readonly string[]>;
 
 /**
@@ -70,7 +71,7 @@ export class Membership implements Duty {
     );
   }
 
-  /** Engines can be announced only from the level of pools on. */
+  /** Repeats the announcement, because engines can be announced only once the cluster's level supports pools. */
   levelChanged(): void {
     if (this.#announced?.engines !== undefined) void this.announce(this.#announced);
   }

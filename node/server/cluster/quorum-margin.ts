@@ -4,15 +4,15 @@ import type { NodeId } from '../../../src/base/ids.ts';
 export type IsAlive = (voter: NodeId) => boolean;
 
 /**
- * How many more voters may fail before the quorum is lost. A negative number means that so many voters are missing for
- * a quorum. In a joint configuration the smaller margin of its two halves counts.
+ * Returns how many more voters may fail before the quorum is lost. A negative number says how many voters are missing
+ * for a quorum. In a joint configuration, the smaller margin of its two halves counts.
  */
 export function quorumMargin({ voters, outgoing }: Configuration, isAlive: IsAlive): number {
   const margins = [voters, outgoing].filter((half) => half.length > 0).map((half) => marginOf(half, isAlive));
   return Math.min(...margins);
 }
 
-/** The smallest margin during and after a membership change, or null when the core would refuse the change. */
+/** Returns the smallest margin during and after a membership change, or null if Raft would refuse the change. */
 export function marginAfter(configuration: Configuration, change: MembershipChange, isAlive: IsAlive): number | null {
   const planned = planChange(configuration, change);
   if (planned === null) return null;

@@ -19,7 +19,7 @@ export const REMOVAL_WATCH_TIMES = {
   reviewMs: 1_000,
   /** After this time without a reachable leader, the members are asked. It is longer than an election takes. */
   cutOffMs: 3_000,
-  /** Interval of repeated requests. */
+  /** The interval between repeated requests. */
   pollMs: 5_000,
 } as const;
 
@@ -30,12 +30,12 @@ export const REMOVAL_WATCH_TIMES = {
  */
 export class RemovalWatch {
   readonly #member: Member;
-  /** The known addresses of the members. */
+  /** Returns the known addresses of the members. */
   readonly #addresses: () => readonly string[];
   readonly #onRemoved: () => void;
   /**
-   * Whether a committed configuration has contained this node since it started. Configurations from before it joined do
-   * not.
+   * Whether a committed configuration has contained this node since it started. The configurations from before it
+   * joined lack the node too, and must not be mistaken for a removal.
    */
   #membership: 'never' | 'was' = 'never';
   #state: 'off' | 'watching' | 'checking' | 'removed' = 'off';
@@ -62,7 +62,7 @@ export class RemovalWatch {
     this.#state = 'off';
   }
 
-  /** @param configuration a committed one */
+  /** @param configuration a committed configuration */
   configurationChanged(configuration: Configuration): void {
     if (membersOf(configuration).has(this.#member.self)) this.#membership = 'was';
     else if (this.#membership === 'was') this.#removed();
@@ -77,8 +77,8 @@ export class RemovalWatch {
     this.#checkedAt = now;
     this.#state = 'checking';
     const standing = await this.#checkMembership();
-    if (this.#isChecking()) this.#state = 'watching';
-    else return;
+    if (!this.#isChecking()) return;
+    this.#state = 'watching';
     if (standing === 'none') this.#removed();
   }
 

@@ -11,14 +11,17 @@ const REQUEST_MS = 2_000;
 
 export type TableDigests = StateDigest['tables'];
 
-/** `minority`: a majority of the voters agrees, and these members differ from it. `undecided`: no majority agrees. */
+/**
+ * The result of comparing the members' states. `minority`: a majority of the voters agrees, and `members` differ from
+ * it. `undecided`: no majority agrees.
+ */
 export type Comparison =
   | { readonly kind: 'equal' }
   | { readonly kind: 'minority'; readonly members: readonly NodeId[]; readonly majority: TableDigests }
   | {
       readonly kind: 'undecided';
       readonly tables: readonly string[];
-      /** Members with equal states. */
+      /** The members, grouped by equal states. */
       readonly groups: readonly (readonly NodeId[])[];
     };
 
@@ -39,7 +42,10 @@ export class StateComparison {
     return { version: VERSION, digest: typeof digest === 'string' ? digest : digest.tables };
   }
 
-  /** The leader found that the majority has these digests at `index`. */
+  /**
+   * Handles the leader's report that the majority has these digests at `index`, and calls `onWrong` if this node's
+   * differ.
+   */
   reportHere(index: Index, majority: TableDigests): void {
     const { digest } = this.digestHere(index);
     if (typeof digest === 'string') return;
@@ -48,8 +54,8 @@ export class StateComparison {
   }
 
   /**
-   * Asks a member or this node for the digest of its state at `index`. `none` also when it cannot be compared: the
-   * member is unreachable or has another version, which may store a record in another way.
+   * Asks a member or this node for the digest of its state at `index`. Returns `none` also if the digest cannot be
+   * compared: the member is unreachable, or has another version, which may store a record in another way.
    */
   async ask(member: NodeId, index: Index): Promise<TableDigests | 'computing' | 'none'> {
     const { self, network, logger } = this.#member;
@@ -79,7 +85,10 @@ export class StateComparison {
   }
 }
 
-/** @param digests of the members that have one; others are not judged */
+/**
+ * Groups the members by their digests, and finds those that differ from the majority.
+ * @param digests the digests of the members that have one; other members are not judged
+ */
 export function compareDigests(configuration: Configuration, digests: ReadonlyMap<NodeId, TableDigests>): Comparison {
   const groups: { readonly tables: TableDigests; readonly members: NodeId[] }[] = [];
   for (const [member, tables] of digests) {
@@ -98,7 +107,7 @@ export function compareDigests(configuration: Configuration, digests: ReadonlyMa
   return { kind: 'undecided', tables: [...tables].toSorted(), groups: groups.map(({ members }) => members) };
 }
 
-/** The names of the tables whose records differ, in order. */
+/** Returns the sorted names of the tables whose records differ. */
 function differingTables(one: TableDigests, other: TableDigests): readonly string[] {
   const names = new Set([...Object.keys(one), ...Object.keys(other)]);
   return [...names].filter((name) => one[name] !== other[name]).toSorted();

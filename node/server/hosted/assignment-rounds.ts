@@ -6,11 +6,11 @@ import { isLive } from '../../../src/state/index.ts';
 import type { Member } from '../member/member.ts';
 import { type JobSearch, kindOf } from './job-search.ts';
 
-/** Assignments in one proposal. */
+/** The maximum number of assignments in one proposal. */
 const ASSIGNMENTS_PER_ROUND = 256;
-/** How often an assignment is tried that `apply` refuses although the job is still queued. */
+/** How often a request is tried while `apply` refuses its assignment although the job is still queued. */
 const TRIES = 5;
-/** How many jobs a node passes over at most, to avoid those that other nodes choose. */
+/** The maximum number of jobs that a node skips to avoid those that other nodes choose. */
 const MOST_SKIPPED = 512;
 
 interface Request {
@@ -18,7 +18,7 @@ interface Request {
   readonly isOver: () => boolean;
   readonly answer: PromiseWithResolvers<LiveJob | null>;
   refusals: number;
-  /** How often another node was faster. */
+  /** How often another node assigned the chosen job first. */
   racesLost: number;
 }
 
@@ -28,13 +28,14 @@ interface Choice {
 }
 
 /**
- * Assigns jobs to the hosted runners that ask this node. All that have asked during a commit share the next proposal.
- * A runner whose job another node has assigned first is in the next round again, so it gets none only if none is left.
+ * Assigns jobs to the hosted runners that ask this node. All runners that have asked during a commit share the next
+ * proposal. If another node assigns a runner's job first, the runner takes part in the next round, so it gets no job
+ * only if none is left.
  */
 export class AssignmentRounds {
   readonly #member: Member;
   readonly #search: Pick<JobSearch, 'next'>;
-  /** In the order of arrival, until they are answered. */
+  /** The unanswered requests, in the order of their arrival. */
   readonly #requests = new Set<Request>();
   #isRunning = false;
 
@@ -44,8 +45,8 @@ export class AssignmentRounds {
   }
 
   /**
-   * @param isOver whether the runner may no longer get a job for this request
-   * @returns null: there is none
+   * Assigns a job to a runner, and returns it, or null if there is none.
+   * @param isOver returns whether the runner may no longer get a job for this request
    * @throws as `Replica.propose`
    */
   assign({ runner, incarnation }: Placement, isOver: () => boolean): Promise<LiveJob | null> {
@@ -64,7 +65,10 @@ export class AssignmentRounds {
     this.#isRunning = false;
   }
 
-  /** Answers the requests for which there is no job. Others without a choice wait for the next round. */
+  /**
+   * Chooses the assignments of a round, and answers the requests for which there is no job. Other requests without a
+   * choice wait for the next round.
+   */
   #choose(): readonly Choice[] {
     const { replica } = this.#member;
     const choices = new Map<JobId, Choice>();
@@ -117,7 +121,7 @@ export class AssignmentRounds {
   #settle({ request, command }: Choice, result: 'assigned' | 'refused'): void {
     const job = this.#member.replica.state.jobs.get(command.job);
     if (result === 'assigned') {
-      // It may have been cancelled or lost since.
+      // The job may have been cancelled or lost since it was assigned.
       this.#answer(request, job !== undefined && isLive(job) && job.current.attempt === command.attempt ? job : null);
     } else if (job?.state === 'queued') {
       request.refusals += 1;
@@ -132,8 +136,9 @@ export class AssignmentRounds {
 }
 
 /**
- * A node whose replica is later than that of another busy node would always choose the jobs that the other has just
- * assigned. So after repeated races it passes over a random number of jobs, which doubles with each race.
+ * Returns how many jobs a request skips. A node whose replica lags behind that of another busy node would always choose
+ * the jobs that the other has just assigned. So after repeated races it skips a random number of jobs, whose upper
+ * bound doubles with each race.
  */
 function jobsToSkip(racesLost: number, wanted: number): number {
   return racesLost < 2 ? 0 : Math.floor(Math.random() * Math.min(MOST_SKIPPED, wanted * 2 ** racesLost));

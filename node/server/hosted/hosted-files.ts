@@ -38,7 +38,11 @@ export class HostedFiles {
     }
   }
 
-  /** The caller removes it. Those of an earlier process are removed first. @throws a system error */
+  /**
+   * Creates an empty temporary folder, which the caller must remove. The folders of an earlier process are removed
+   * first.
+   * @throws a system error
+   */
   async makeFolder(): Promise<string> {
     this.#cleared ??= rm(this.#folder, { recursive: true, force: true });
     await this.#cleared;
@@ -47,8 +51,8 @@ export class HostedFiles {
   }
 
   /**
-   * The largest files that may arrive now, in bytes. They are on the disk packed, unpacked and as blobs, and must leave
-   * the space that is reserved for the consensus log.
+   * Returns the largest size in bytes of the files that may arrive now. They are on the disk three times (packed,
+   * unpacked and as blobs), and must leave the space that is reserved for the consensus log.
    */
   room(): number {
     const room = roomNow(this.#dataDir);
@@ -72,8 +76,8 @@ export class HostedFiles {
 
   /**
    * Stores the outputs of a job durably.
-   * @param work the contents of its work folder; the `outputs` of the spec select what is kept
-   * @param outputs everything in it is kept
+   * @param work a folder with the contents of the job's work folder, of which the spec's `outputs` select what is kept
+   * @param outputs a folder of which everything is kept
    * @throws as `JobTrees.keep`, after a wait for the bucket
    */
   async keepOutputs(job: LiveJob, work: string, outputs: string, signal: AbortSignal): Promise<Outputs | null> {

@@ -83,8 +83,8 @@ const WITHHELD: Cuts = new Map([
 const GATHER_MS = 20;
 
 /**
- * What any node does for runners that are not members. It keeps nothing that another node would need: if this one
- * fails, the runner continues at another one.
+ * Serves hosted runners at any node. It keeps nothing that another node would need, so if this node fails, the runner
+ * continues at another one.
  */
 export class HostedRunners {
   readonly files: HostedFiles;
@@ -110,7 +110,10 @@ export class HostedRunners {
     this.#rounds = new AssignmentRounds(member, this.#search);
   }
 
-  /** Writes to the log only if something about the runner is new. @throws Rejection `tooManyRequests`, `conflict` */
+  /**
+   * Registers a runner. Writes to the log only if something about the runner is new.
+   * @throws Rejection `tooManyRequests`, `conflict`
+   */
   async register(registration: HostedRegistration): Promise<void> {
     const { replica } = this.#member;
     const { runner: id, incarnation, total, labels, hosted } = registration;
@@ -128,8 +131,8 @@ export class HostedRunners {
 
   /**
    * Assigns the next job to the runner, unless the token of this request has ended meanwhile: a job comes with secrets.
-   * @param waitMs how long to wait for one
-   * @returns null: there is none
+   * @param waitMs how long to wait for a job
+   * @returns the job, or null if there is none
    */
   async nextJob(at: HostedRegistration, waitMs: number, signal: AbortSignal): Promise<LiveJob | null> {
     const until = performance.now() + waitMs;
@@ -147,7 +150,10 @@ export class HostedRunners {
     }
   }
 
-  /** The attempt runs, and this node has its log from now on. @throws Rejection `staleAttempt` */
+  /**
+   * Records that the attempt runs, and that this node has its log from now on.
+   * @throws Rejection `staleAttempt`
+   */
   async started(attempt: HostedAttempt): Promise<void> {
     const { self: via, replica, now } = this.#member;
     const { logs } = this.#dependencies;
@@ -160,9 +166,10 @@ export class HostedRunners {
   }
 
   /**
-   * @param cutByRunner the outputs of which the runner did not send all
-   * @throws Rejection `staleAttempt` or `alreadyFinal` when the cluster has ended the attempt itself, or has this end
-   *   already
+   * Stores the rest of an attempt's log, and commits its end.
+   * @param cutByRunner the output streams that the runner did not send completely
+   * @throws Rejection `staleAttempt` or `alreadyFinal` if the cluster has ended the attempt itself, or already has this
+   * end
    */
   async ended(attempt: HostedAttempt, end: AttemptEnd, cutByRunner: Cuts = new Map()): Promise<void> {
     const { replica } = this.#member;
@@ -182,7 +189,10 @@ export class HostedRunners {
     throwIfRefused(await this.#reports.ended([{ ...attempt, startedAt, endedAt, end: reported }]));
   }
 
-  /** Names the outputs of an attempt, so that any node can accept its end. @throws Rejection `staleAttempt` */
+  /**
+   * Records the outputs of an attempt in the state, so that any node can accept its end.
+   * @throws Rejection `staleAttempt`
+   */
   async noteOutputs(attempt: HostedAttempt, outputs: Outputs): Promise<void> {
     throwIfRefused(await this.#reports.started([{ ...attempt, at: this.#member.now(), outputs }]));
   }
@@ -208,24 +218,26 @@ export class HostedRunners {
     return mask === 'unknownValues' ? '' : await mask.maskText(text);
   }
 
-  /** The runner stops as planned: its jobs are queued again at once. */
+  /** Records the planned end of a runner, whose jobs are queued again at once. */
   async leave({ runner, incarnation }: Placement): Promise<void> {
     throwIfRefused(await this.#member.replica.propose(SYSTEM, [{ kind: 'leaveRunner', runner, incarnation }]));
   }
 
-  /** The token of an attempt, with which its runner reports about it and the job itself uses the API. */
+  /** Returns the token of an attempt, with which its runner reports about it and the job itself uses the API. */
   formatToken({ id, current }: LiveJob): string {
     return this.#dependencies.tokens.format({ id, attempt: current.attempt });
   }
 
-  /** The attempt that a token was made for, whether it still runs or not; null: it is not a token of a job. */
+  /**
+   * Returns the attempt that a token was made for, whether or not it still runs, or null if the text is no job token.
+   */
   parseToken(text: string): JobAttempt | null {
     return this.#dependencies.tokens.parse(text);
   }
 
   /**
-   * Whose share of `hostedRequests` the token of a runner or of a job uses, as far as this node knows.
-   * Null: it is neither.
+   * Returns whose share of `hostedRequests` the token of a runner or of a job uses, as far as this node knows. Returns
+   * null for any other text.
    */
   holderOfToken(text: string): string | null {
     const { state } = this.#member.replica;
@@ -234,14 +246,17 @@ export class HostedRunners {
     return isRunnerToken(state, text) ? NO_PROJECT : null;
   }
 
-  /** The values for the runner of a job. This node masks them in the log from now on. */
+  /** Returns the values of a job's secrets for its runner. This node masks them in the log from now on. */
   revealSecrets(job: LiveJob): RevealedSecrets {
     const revealed = this.#reveal(job);
     if (revealed.kind === 'ready') this.#addMask(job, revealed);
     return revealed;
   }
 
-  /** To be called for each request of a runner, with the jobs that it is about. */
+  /**
+   * Keeps the leases of a runner and its jobs alive. Call it for each request of a runner, with the jobs that it is
+   * about.
+   */
   heard(at: Placement, jobs: readonly JobId[]): void {
     this.#leases.heard(at, jobs);
   }
@@ -251,7 +266,7 @@ export class HostedRunners {
     return this.#leases.isEnding(job);
   }
 
-  /** To be called with everything that this node applies. */
+  /** Updates the leases and masks, and wakes the waiting runners. Call it with everything that this node applies. */
   changed(events: readonly ChangeEvent[]): void {
     for (const event of events) {
       if (event.kind === 'job' && !isLive(event.job)) this.#leases.forget(event.job.id);
@@ -279,7 +294,10 @@ export class HostedRunners {
     return revealSecrets((secret) => revealSecret({ state: replica.state, sealer }, secret), job);
   }
 
-  /** The runner got the job from another node, or from this one before a restart. The state has only current values. */
+  /**
+   * Creates the mask of an attempt that its runner got from another node, or from this one before a restart. The state
+   * has only the current values of secrets, so that fails if one was changed since the assignment.
+   */
   #recoverMask(attempt: HostedAttempt): LogMask | 'unknownValues' {
     const { state } = this.#member.replica;
     const job = state.jobs.get(attempt.job);

@@ -3,7 +3,10 @@ import { attemptLimit, takesJobs } from '../../../src/matching/feasibility.ts';
 import { jobsForHosted } from '../../../src/scheduling/index.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
 
-/** A search that has not considered all jobs may find one later without any change. */
+/**
+ * How long an unsuccessful search is remembered. A search that has not considered all jobs may find one later without
+ * any change.
+ */
 const REMEMBERED_MS = 1_000;
 /** Unsuccessful searches use at most 1/n of the time. */
 const SHARE_OF_TIME = 5;
@@ -14,7 +17,7 @@ export class JobSearch {
   readonly #missedAt = new Map<string, number>();
   #spentMs = 0;
 
-  /** As `jobsForHosted`. */
+  /** Returns the result of `jobsForHosted`, or nothing if a recent search for this kind of runner found no job. */
   next(state: ClusterState, runner: NodeId, limit: number): ReturnType<typeof jobsForHosted> {
     const kind = kindOf(state, runner);
     const now = performance.now();
@@ -28,7 +31,7 @@ export class JobSearch {
     return next;
   }
 
-  /** To be called when another job may fit. */
+  /** Forgets the unsuccessful searches. Call it when another job may fit. */
   forget(): void {
     this.#missedAt.clear();
     this.#spentMs = 0;
@@ -40,7 +43,10 @@ export class JobSearch {
   }
 }
 
-/** Runners of one kind can run the same jobs. Null if this runner counts its free resources, or is full. */
+/**
+ * Returns a key that is equal for runners that can run the same jobs, or null if the runner counts its free resources
+ * or is full.
+ */
 export function kindOf({ allocations }: ClusterState, runner: NodeId): string | null {
   const { record, jobs } = allocations.get(runner) ?? {};
   if (record?.hosted?.resources !== 'uncounted' || jobs === undefined) return null;

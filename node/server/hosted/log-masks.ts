@@ -9,7 +9,7 @@ import type { LogOffsets, LogPiece } from '../../runner/index.ts';
 /** Pieces of a log, and the size of each output before them. */
 export type Output = readonly [pieces: readonly LogPiece[], before: LogOffsets];
 
-/** How much is masked before other work has its turn: this thread also runs consensus. */
+/** The number of bytes that are masked before other work has its turn, because this thread also runs consensus. */
 const SLICE_BYTES = 8 * 1024;
 const STREAMS = ['stdout', 'stderr'] as const;
 
@@ -29,8 +29,8 @@ export class LogMask {
   }
 
   /**
-   * Calls must not overlap.
-   * @returns null: the pieces neither begin the log nor continue those of the last call
+   * Masks the next pieces of the log. Calls must not overlap.
+   * @returns the masked pieces, or null if the pieces neither begin the log nor continue those of the last call
    */
   async push(...[pieces, before]: Output): Promise<Output | null> {
     if (before.stdout + before.stderr === 0) await this.#begin();
@@ -48,7 +48,7 @@ export class LogMask {
     return [masked, maskedBefore];
   }
 
-  /** Returns what was held back because it might have begun a secret; null: nothing. */
+  /** Returns what was held back because it might have begun a secret, or null if nothing was. */
   end(at: string): Output | null {
     const streams = this.#streams;
     if (streams === null) return null;
@@ -93,7 +93,7 @@ async function prepare(values: readonly string[]): Promise<MaskedTexts> {
   return texts;
 }
 
-/** The masks of the live attempts that this node has had to do with. Each keeps its values when a secret is changed. */
+/** The masks of the live attempts that this node has served. A mask keeps its values when a secret is changed. */
 export class LogMasks {
   readonly #masks = new Map<JobId, { readonly attempt: number; readonly mask: LogMask | 'unknownValues' }>();
 
@@ -102,7 +102,7 @@ export class LogMasks {
     return known?.attempt === attempt ? known.mask : null;
   }
 
-  /** @param values null: they cannot be known any more */
+  /** @param values the texts to mask, or null if they can no longer be known */
   add({ job, attempt }: AttemptKey, values: readonly string[] | null): LogMask | 'unknownValues' {
     const mask = values === null ? 'unknownValues' : new LogMask(values);
     this.#masks.set(job, { attempt, mask });

@@ -6,7 +6,7 @@ import type { Member } from '../member/member.ts';
 /** This node's view of the lease of a runner or job from which it receives requests. */
 interface Lease {
   readonly silenceMs: number;
-  /** When it was last renewed; at first, when this node heard of it. */
+  /** When the lease was last renewed, or before the first renewal when this node heard of it. */
   from: number;
   heardAt: number;
   requestedAt: number;
@@ -39,8 +39,8 @@ export class RunnerLeases {
   }
 
   /**
-   * Whether this node has failed to renew the lease of a job for so long that the others are about to start it again.
-   * It is true one renewal earlier, so that the runner can stop the job before.
+   * Returns whether this node has failed to renew the lease of a job for so long that the others are about to start it
+   * again. This becomes true one renewal interval early, so that the runner can stop the job first.
    */
   isEnding(job: JobId): boolean {
     const lease = this.#leases.get(job);
@@ -51,7 +51,10 @@ export class RunnerLeases {
     this.#leases.delete(id);
   }
 
-  /** After a pause the runner was probably at another node, which has renewed the lease. */
+  /**
+   * Records a request, and returns its lease. After a pause the lease starts again, because the runner was probably at
+   * another node, which has renewed it.
+   */
   #hear(id: string, silenceMs: number, now: number): Lease {
     const known = this.#leases.get(id);
     const isContinued = known !== undefined && now - known.heardAt <= silenceMs / 2;

@@ -49,7 +49,7 @@ export class AttemptLeases {
     }
   }
 
-  /** @returns the ends of attempts on which no runner has reported for too long, for one proposal */
+  /** Returns, for one proposal, the ends of the attempts on which no runner has reported for too long. */
   review(state: ClusterState, now: number): readonly Command[] {
     return this.#expiries
       .before(now)
@@ -61,7 +61,7 @@ export class AttemptLeases {
   }
 }
 
-/** An attempt that never started does not count as lost. */
+/** Returns the command that ends a silent attempt. An attempt that never started does not count as lost. */
 function endAsLost({ id, current }: LiveJob, endedAt: number): Command {
   const { attempt, incarnation } = current;
   const lost = { outcome: 'lost', exitCode: null, signal: null, usage: null } as const;

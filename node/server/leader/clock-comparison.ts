@@ -8,7 +8,7 @@ import { every, type Repeating } from '../../platform/every.ts';
 export class ClockComparison {
   readonly #member: Member;
   readonly #inquiry: Pick<MemberInquiry, 'positions'>;
-  /** Gets the answers of the other voters, which say more than their clocks. */
+  /** Receives the answers of the other voters, which contain more than their clocks. */
   readonly #answered: (positions: readonly MemberPosition[]) => void;
   #timer: Repeating | null = null;
   #comparedAt = -Infinity;
@@ -34,7 +34,7 @@ export class ClockComparison {
     this.#timer = null;
   }
 
-  /** Calls during a comparison wait for it. */
+  /** Compares the clocks now. A call during a comparison waits for that one instead. */
   compare(): Promise<void> {
     this.#running ??= this.#compare().finally(() => (this.#running = null));
     return this.#running;
@@ -62,7 +62,7 @@ export class ClockComparison {
     }
   }
 
-  /** There may be many learners, so they ask less often. */
+  /** Compares the clocks if that is due. There may be many learners, so they compare less often than voters. */
   async #review(): Promise<void> {
     const { self, replica } = this.#member;
     const isVoter = replica.consensus.configuration.voters.includes(self);

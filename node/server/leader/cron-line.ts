@@ -9,9 +9,9 @@ import { createLru } from '../../platform/lru.ts';
  * the program and differ between its versions.
  */
 export interface CronLine {
-  /** The first time later than `after`; null: there is none. */
+  /** Returns the first time later than `after`, or null if there is none. */
   next(after: Timestamp): Timestamp | null;
-  /** The last time at or before `until`; null: there is none. */
+  /** Returns the last time at or before `until`, or null if there is none. */
   last(until: Timestamp): Timestamp | null;
 }
 
@@ -47,7 +47,7 @@ function readLine(cron: string, timeZone: string): CronLine {
   let cached: { readonly after: Timestamp; readonly next: Timestamp | null } | null = null;
   return {
     next(after) {
-      // Many schedules of one line are due at once.
+      // The last result is cached, because many schedules with one line are due at once.
       if (cached?.after !== after) cached = { after, next: line.nextRun(new Date(after))?.getTime() ?? null };
       return cached.next;
     },
@@ -78,8 +78,9 @@ function parse(cron: string, timezone: string): Cron {
 }
 
 /**
- * The rule of Vixie cron: only two restricted fields are alternatives, and a field that begins with a star counts as
- * not restricted, also with a step. The parser by itself applies that to a star alone.
+ * Returns whether a day must match both the day of the month and the day of the week. This is the rule of Vixie cron:
+ * the two fields are alternatives only if both are restricted, and a field that begins with a star counts as not
+ * restricted, even with a step. The parser by itself applies that only to a lone star.
  */
 function daysMustBothMatch(fields: readonly string[]): boolean {
   const seconds = fields.length === FIELDS_MIN ? 0 : 1;
@@ -106,6 +107,7 @@ function isKnown(timeZone: string): boolean {
   try {
     return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone !== '';
   } catch {
+    // The constructor throws for a time zone that it does not know.
     return false;
   }
 }

@@ -9,7 +9,10 @@ import { LEADER_TIMES } from './limits.ts';
 export interface DueTimerDependencies {
   readonly clock: Pick<ClusterClock, 'now'>;
   readonly nextDue: () => Timestamp | null;
-  /** Must not reject. @param stopped aborts when this period of leadership ends */
+  /**
+   * Does the work that is due. It must not reject.
+   * @param stopped aborts when this period of leadership ends
+   */
   readonly run: (stopped: AbortSignal) => Promise<void>;
 }
 
@@ -41,7 +44,7 @@ export class DueTimer {
     this.#tenure = null;
   }
 
-  /** Must be called when the next due time may have changed. */
+  /** Sets the timer again. Call it whenever the next due time may have changed. */
   review(): void {
     const tenure = this.#tenure;
     if (tenure?.state !== 'waiting') return;

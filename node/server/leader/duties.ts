@@ -26,7 +26,7 @@ import { Voters } from './voters.ts';
 
 export interface LeaderDutiesDependencies {
   readonly clocks: Pick<ClockComparison, 'compare'>;
-  /** The measured load of machines, which may be higher than the state says. */
+  /** Returns the measured load of a machine, which may be higher than the state says. */
   readonly loadOf: LoadOf;
   readonly room: ScheduleTimerDependencies['room'];
   readonly upgrades: { readonly prepare: PrepareLevel };
@@ -34,6 +34,9 @@ export interface LeaderDutiesDependencies {
   /** Carries out rotations of the cluster key. */
   readonly keys: { review(): void; stop(): void };
 }
+
+/** If this long passes between two reviews, the process was suspended. */
+const SUSPENDED_AFTER_MS = 4 * LEADER_TIMES.reviewMs;
 
 /** Work that lasts for one period of leadership. */
 interface Task {
@@ -60,7 +63,7 @@ export class LeaderDuties implements Duty {
   readonly #managers: ManagerChoice;
   readonly #comparer: StateComparer;
   readonly #immediateTasks: readonly Task[];
-  /** These act on the time of the log, so they start once it has been checked. */
+  /** The tasks that act on the time of the log, and so start only once that time has been checked. */
   readonly #timedTasks: readonly Task[];
   #timer: Repeating | null = null;
   #reviewedAt = 0;
@@ -110,7 +113,7 @@ export class LeaderDuties implements Duty {
     return { ...report, upgradeInMs: this.upgrader.dueInMs, stateDifference: this.#comparer.difference };
   }
 
-  /** As `Purger.kept`. */
+  /** Returns the number of final jobs, as `Purger.kept` does. */
   finalJobs(): number | null {
     return this.#purger.kept;
   }
@@ -142,6 +145,8 @@ export class LeaderDuties implements Duty {
     const { replica, clock } = this.#member;
     clock.continueFrom(replica.state.cluster?.clock ?? null);
     void this.#dependencies.clocks.compare();
+    // The barrier fails if this node stops or loses the leadership, which the next line detects. After any other
+    // failure the tasks begin anyway, because nothing else would start them in this term.
     await replica.barrier().catch(() => undefined);
     if (replica.isLeader && replica.consensus.term === term) this.#begin();
   }
@@ -154,7 +159,7 @@ export class LeaderDuties implements Duty {
     void this.#startTimed(this.#timer);
   }
 
-  /** If the time of the log is far ahead, it is set back before anything is done because of it. */
+  /** Starts the timed tasks. If the time of the log is far ahead, it is first set back, so that no task acts on it. */
   async #startTimed(tenure: Repeating): Promise<void> {
     if (!this.#member.clock.isCompared) await this.#dependencies.clocks.compare();
     await this.#logTime.review();
@@ -164,7 +169,7 @@ export class LeaderDuties implements Duty {
 
   #review(): void {
     const now = performance.now();
-    if (now - this.#reviewedAt > 4 * LEADER_TIMES.reviewMs) this.#restartAfterSuspension();
+    if (now - this.#reviewedAt > SUSPENDED_AFTER_MS) this.#restartAfterSuspension();
     this.#reviewedAt = now;
     void this.leases.review();
     void this.groupLeases.review();

@@ -27,7 +27,7 @@ export class Expiries<Key> {
     this.#durations.clear();
   }
 
-  /** The keys that expire before this time. */
+  /** Returns the keys that expire before this time. */
   before(time: number): { readonly key: Key; readonly at: number }[] {
     const found = [];
     for (const queue of this.#queues.values()) {

@@ -43,12 +43,12 @@ export class GroupLeases {
     for (const [id, leaseMs] of this.#held) this.#expiries.renew(id, now, leaseMs + LIMITS.groupLeaseGraceMs);
   }
 
-  /** To be called with everything that the leader applies. */
+  /** Follows the changes of groups. Call it with everything that the leader applies. */
   changed(events: readonly ChangeEvent[]): void {
     for (const event of events) if (event.kind === 'group') this.#follow(event.id, event.group);
   }
 
-  /** @returns false if this node is not the leader, or if the lease has ended or is about to expire */
+  /** Renews a lease. Returns false if this node is not the leader, or if the lease has ended or is about to expire. */
   renew(id: GroupId): boolean {
     const leaseMs = this.#held.get(id);
     if (leaseMs !== undefined) this.#expiries.renew(id, this.#member.monotonicNow(), leaseMs);
@@ -79,7 +79,7 @@ export class GroupLeases {
     while (this.#expiring.size > 0) {
       const groups = this.#expiring.values().take(LEADER_LIMITS.lossesPerRound).toArray();
       const commands = groups.map((id) => ({ kind: 'expireGroupLease', id }) as const);
-      // The next leader may renew these leases.
+      // The proposal is limited to this term, because the next leader may renew these leases.
       await this.#member.replica.propose(SYSTEM, commands, 'thisTerm');
       this.#member.logger.info({ groups }, 'groups are cancelled: their leases were not renewed');
       for (const id of groups) this.#expiring.delete(id);

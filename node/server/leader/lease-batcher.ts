@@ -28,11 +28,11 @@ export class LeaseBatcher {
   }
 
   /**
-   * Resolves to `renewed` only if the leader has granted the lease after this call. The leader then waits for the
-   * `lostAfterMs` of the runner's registration, so a runner that counts a shorter lease from the time of its request
-   * stops its jobs before it is declared lost. The leader also notes that the runner is at this member: renew as soon
-   * as a session begins. It never throws.
-   * @returns `unknown`: the cluster does not consider this incarnation alive
+   * Renews a runner's lease, and never rejects. Resolves to `renewed` only if the leader has granted the lease after
+   * this call. The leader then waits for the `lostAfterMs` of the runner's registration, so a runner that counts a
+   * shorter lease from the time of its request stops its jobs before it is declared lost. The leader also notes that
+   * the runner is at this member, so callers should renew as soon as a session begins.
+   * @returns `unknown` if the cluster does not consider this incarnation alive
    */
   async renew(renewal: BatchedRenewal): Promise<'renewed' | 'unknown' | 'unreachable'> {
     const answer = (await this.#batcher.add(renewal)).get(renewal);

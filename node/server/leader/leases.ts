@@ -14,14 +14,14 @@ import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
 
 /** If a review is later than this, the process was suspended and this node may no longer be the leader. */
 const REVIEW_LATE_AFTER_MS = 2 * LEADER_TIMES.reviewMs;
-/** Lost runners that a log line names. */
+/** The maximum number of lost runners that a log line names. */
 const NAMED_LOSSES = 10;
 
 interface Lease {
   readonly incarnation: Incarnation;
   readonly registeredAt: Timestamp;
   readonly lostAfterMs: number;
-  /** The member that last renewed it in a list. */
+  /** The member that last renewed the lease through `renewAll`. */
   via: NodeId | null;
 }
 
@@ -83,15 +83,15 @@ export class Leases {
   /**
    * Renews a runner's lease. After a suspension, nothing is renewed until a review is on time again, because consensus
    * needs that time to detect that this leader was replaced.
-   * @param jobs of a hosted runner, whose attempts have leases too
-   * @param lostAfterMs as configured at the runner's member; undefined if its version does not report it
+   * @param jobs the jobs of a hosted runner, whose attempts have leases too
+   * @param lostAfterMs the setting of the runner's member, or undefined if its version does not report it
    */
   renew(runner: NodeId, incarnation: Incarnation, jobs: readonly JobId[] = [], lostAfterMs?: number): Renewal {
     const now = this.#clock.now();
     if (this.#state === 'off' || this.#lastReview === 'late' || this.#isLate(now)) return 'notLeader';
     const record = this.#replica.state.runners.get(runner);
     if (record === undefined || record.incarnation !== incarnation || record.state === 'lost') return 'unknown';
-    // Not `unknown` yet: the runner would register again, possibly before its loss is committed.
+    // The answer is not `unknown` yet, because the runner would register again, possibly before its loss is committed.
     if (this.#losses.get(runner)?.incarnation === incarnation) return 'notLeader';
     this.#grant(record, lostAfterMs ?? this.#lostAfterOf(record));
     this.#attempts.renew(jobs, now);
@@ -109,12 +109,12 @@ export class Leases {
     });
   }
 
-  /** The member through which a runner last renewed its lease in a list. */
+  /** Returns the member through which a runner last renewed its lease with `renewAll`, or null if none is known. */
   memberOf(runner: NodeId): NodeId | null {
     return this.#state === 'off' ? null : (this.#leases.get(runner)?.via ?? null);
   }
 
-  /** To be called with everything that the leader applies. */
+  /** Follows the changes of runners and jobs. Call it with everything that the leader applies. */
   changed(events: readonly ChangeEvent[]): void {
     if (this.#state === 'off') return;
     const now = this.#clock.now();
@@ -184,8 +184,8 @@ export class Leases {
   }
 
   /**
-   * Runners that disappear together last renewed at different times. While further leases are about to expire, the
-   * decision waits for them, unless it concerns a member.
+   * Decides that the runners with expired leases are lost. Runners that disappear together last renewed at different
+   * times, so while further leases are about to expire, the decision waits for them, unless it concerns a member.
    */
   #decideLosses(now: number): 'decided' | 'gathering' {
     const expiring = this.#expiries.before(now + LEADER_TIMES.reviewMs);
@@ -220,7 +220,7 @@ export class Leases {
       if (batch.length >= LEADER_LIMITS.lossesPerRound || (batch.length > 0 && attempts > LOST_PER_COMMAND)) break;
       batch.push(loss);
     }
-    // The next leader may renew these leases.
+    // The proposal is limited to this term, because the next leader may renew these leases.
     await this.#replica.propose(SYSTEM, batch, 'thisTerm');
     for (const { runner } of batch) {
       this.#losses.delete(runner);

@@ -6,12 +6,12 @@ import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { Member } from '../member/member.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
 
-/** Jobs that are examined before the event loop may run. */
+/** The number of jobs that are examined before the event loop may run. */
 const JOBS_PER_SLICE = 10_000;
 
 /** The state of one period of leadership. */
 interface Tenure {
-  /** Jobs may have deadlines from before the time was set back, also by an earlier leader. */
+  /** Until they are checked, jobs may have deadlines from before this or an earlier leader set the time back. */
   deadlines: 'unchecked' | 'checked';
 }
 
@@ -33,7 +33,7 @@ export class LogTime {
     this.#tenure = null;
   }
 
-  /** Calls during a review wait for it. */
+  /** Checks the time now. A call during a review waits for that one instead. */
   review(): Promise<void> {
     this.#running ??= this.#review().finally(() => (this.#running = null));
     return this.#running;
@@ -80,7 +80,7 @@ export class LogTime {
     await this.#restart(late);
   }
 
-  /** Lets the event loop run in any case. */
+  /** Restarts the waits of these jobs. Lets the event loop run even if there are none. */
   async #restart(jobs: readonly JobId[]): Promise<void> {
     if (jobs.length === 0) await new Promise((resolve) => setImmediate(resolve));
     else throwIfRefused(await this.#member.replica.propose(SYSTEM, [{ kind: 'restartWaits', jobs }]));

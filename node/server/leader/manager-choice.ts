@@ -8,7 +8,7 @@ import { LEADER_TIMES } from './limits.ts';
 /** Gives each pool to one live member that has its engine. */
 export class ManagerChoice {
   readonly #member: Member;
-  /** For how long this leader has not heard from a member; 0 while it is alive. */
+  /** Returns for how long this leader has not heard from a member, or 0 while the member is alive. */
   readonly #silentMs: (member: NodeId) => number;
   #isProposing = false;
 
@@ -34,7 +34,10 @@ export class ManagerChoice {
   }
 }
 
-/** A manager stays as long as it can, because a successor knows less. A new one is the member with the fewest pools. */
+/**
+ * Returns the commands that give pools new managers. A manager stays as long as it can, because a successor knows less.
+ * A new manager is the member with the fewest pools.
+ */
 export function chooseManagers(
   state: Pick<ClusterState, 'pools' | 'nodes'>,
   silentMs: (member: NodeId) => number,

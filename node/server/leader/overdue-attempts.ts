@@ -17,7 +17,7 @@ export class OverdueAttempts {
   readonly #member: Member;
   /** When this leader first found each attempt overdue. */
   #since = new Map<string, number>();
-  /** Infinite while this node is not the leader. */
+  /** The time of the next review, which is infinite while this node is not the leader. */
   #nextReviewAt = Infinity;
 
   constructor(member: Member) {
@@ -33,7 +33,7 @@ export class OverdueAttempts {
     this.#since.clear();
   }
 
-  /** May be called often: it visits the attempts of workers only every `overdueReviewMs`. */
+  /** Ends the overdue attempts. It may be called often, because it searches only every `overdueReviewMs`. */
   async review(): Promise<void> {
     const { replica, logger } = this.#member;
     const now = this.#member.monotonicNow();
@@ -76,7 +76,7 @@ function* jobsOnWorkers({ allocations, jobs }: ClusterState): Generator<LiveJob>
   }
 }
 
-/** How the attempt should have ended by now; null if it may still run. */
+/** Returns how the attempt should have ended by now, or null if it may still run. */
 function overdueOutcome(job: LiveJob, at: Timestamp): 'cancelled' | 'timedOut' | null {
   const { cancel, preempt, current, plan, spec } = job;
   if (cancel !== null && at >= cancel.at + (cancelGraceMsOf(spec) ?? 0)) return 'cancelled';

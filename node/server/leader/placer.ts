@@ -117,7 +117,7 @@ export function affectsPlacement(event: ChangeEvent): boolean {
   const { job, before, claim } = event;
   if (job.state === 'queued' || claim === 'over') return true;
   if (job.state === 'assigned' || job.state === 'running') return false;
-  // It may borrow a permit, or make a job lend.
+  // A nested job may borrow a permit, or make another job lend one.
   if (depthOf(job) > 0) return true;
   // The job used capacity, or capacity may have been reserved for it.
   return before === 'assigned' || before === 'running' || before === 'queued';

@@ -12,17 +12,17 @@ import { SurplusJobs } from './surplus-jobs.ts';
 export interface PurgerOptions {
   /** The approximate number of final jobs that are kept. */
   readonly finalJobs: number;
-  /** Jobs in one proposal. */
+  /** The number of jobs in one proposal. */
   readonly batch: number;
 }
 
 /**
- * The part by which the final jobs may exceed their limit. Finding the surplus reads the index of all of them, so it is
- * done for many at once.
+ * The fraction by which the final jobs may exceed their limit. Finding the surplus reads the index of all of them, so
+ * it is done for many at once.
  */
 const TOLERANCE = 1 / 20;
 
-/** Jobs that a round reads before it knows whether a whole batch has expired. */
+/** The number of jobs that a round reads before it knows whether a whole batch has expired. */
 const FIRST_READ = 32;
 
 /** The state of one period of leadership. Work that began in an earlier period is ignored. */
@@ -30,7 +30,10 @@ interface Tenure {
   /** The number of final jobs in the database, or null if they must be counted. */
   kept: number | null;
   countedAt: number;
-  /** A count or a failure replaces this, so that the jobs that its passes have skipped are read again. */
+  /**
+   * The search for jobs above the limit. A count or a failure replaces it, so that the jobs that its passes have
+   * skipped are read again.
+   */
   surplus: SurplusJobs;
   state: 'waiting' | 'purging';
   wakeAt: number;
@@ -52,7 +55,7 @@ export class Purger {
     this.#options = options;
   }
 
-  /** The number of final jobs. Null: this node is not the leader, or has not counted them yet. */
+  /** The number of final jobs, or null if this node is not the leader or has not counted them yet. */
   get kept(): number | null {
     return this.#tenure?.kept ?? null;
   }
@@ -121,7 +124,7 @@ export class Purger {
     this.#wakeAt(tenure, next);
   }
 
-  /** @returns the time at which there is more to do */
+  /** Purges one batch, and returns the time at which there is more to do. */
   async #purge(tenure: Tenure): Promise<number> {
     const { replica } = this.#member;
     const { batch } = this.#options;
@@ -155,7 +158,10 @@ export class Purger {
     return await replica.applier.read((store) => store.firstToExpire(this.#options.batch + 1));
   }
 
-  /** The next jobs above the limit. @param expired how many others are purged in the same batch */
+  /**
+   * Returns the next jobs above the limit.
+   * @param expired the number of other jobs that are purged in the same batch
+   */
   async #surplus(tenure: Tenure, expired: number): Promise<readonly KeptJob[]> {
     const { finalJobs, batch } = this.#options;
     const { surplus } = tenure;
@@ -171,7 +177,7 @@ export class Purger {
     return new SurplusJobs(this.#member.replica, this.#options.finalJobs);
   }
 
-  /** Final jobs are on disk only, so the command says what they had stored. */
+  /** Builds the command that purges the jobs. Final jobs are only on disk, so the command says what they had stored. */
   async #purgeCommand(due: readonly KeptJob[]): Promise<Extract<Command, { kind: 'purge' }>> {
     const { applier, state } = this.#member.replica;
     if (!clusterHas(state, 'storedBytes')) return { kind: 'purge', jobs: due.map((job) => purgedJob(job, null)) };

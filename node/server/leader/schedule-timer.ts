@@ -20,9 +20,9 @@ export interface ScheduleTimerDependencies {
 }
 
 export interface ScheduleTimerOptions {
-  /** Schedules in one proposal. */
+  /** The number of schedules in one proposal. */
   readonly firingsPerRound: number;
-  /** Times that are counted as missed in one round. */
+  /** The number of missed times that one round counts. */
   readonly missedPerRound: number;
 }
 
@@ -62,7 +62,10 @@ export function createScheduleTimer(
   return new DueTimer({ clock, nextDue: () => replica.state.schedulesDue.first()?.at ?? null, run });
 }
 
-/** @returns `failed` when a command was refused, because a clock went back or another leader was faster */
+/**
+ * Proposes one round of firings. Returns `failed` if a command was refused, because a clock went back or another leader
+ * was faster.
+ */
 async function fireDue(
   { replica, clock, logger }: Member,
   { lines, room }: ScheduleTimerDependencies,
@@ -82,7 +85,7 @@ async function fireDue(
   try {
     if (commands.some(({ kind }) => kind === 'fireSchedule')) room.expectRoom();
   } catch (error) {
-    // They count as late when they fire.
+    // The delayed schedules count as late when they fire.
     logger.warn({ err: error }, 'due schedules are delayed: a node has no memory for their jobs');
     return 'noRoom';
   }
@@ -111,7 +114,7 @@ async function proposalFor(schedule: Schedule & ScopedName, lines: CronLines, ro
     line = lines.read(cron, timeZone);
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
-    return unreadable(schedule, error.code, error.message);
+    return planUnreadable(schedule, error.code, error.message);
   }
   if (timing.state === 'unplanned') {
     const { after } = timing;
@@ -124,10 +127,10 @@ async function proposalFor(schedule: Schedule & ScopedName, lines: CronLines, ro
 }
 
 /**
- * The cron line was valid for the program that accepted it, but not for this one, which may know other time zones. The
- * schedule does not fire until it is set again.
+ * Returns the command that records the problem of a schedule whose cron line cannot be read. The line was valid for the
+ * program that accepted it, but this one may know other time zones. The schedule does not fire until it is set again.
  */
-function unreadable(schedule: Schedule & ScopedName, code: RejectionCode, message: string): Command | null {
+function planUnreadable(schedule: Schedule & ScopedName, code: RejectionCode, message: string): Command | null {
   const { timing } = schedule;
   if (timing.state !== 'unplanned' && timing.state !== 'planned') return null;
   const after = timing.state === 'unplanned' ? timing.after : timing.at;

@@ -15,9 +15,9 @@ export class SessionLocator {
   }
 
   /**
-   * The member through which the worker last renewed its lease, which may be this one. The session may have ended or
-   * moved since then. It never throws.
-   * @returns null: the worker is lost, the leader does not answer, or a new leader has had no renewal from it yet
+   * Returns the member through which the worker last renewed its lease, which may be this one. The session may have
+   * ended or moved since then. Never rejects.
+   * @returns null if the worker is lost, the leader does not answer, or a new leader has had no renewal from it yet
    */
   async locate(worker: NodeId): Promise<NodeId | null> {
     const { self, replica, network, logger } = this.#member;

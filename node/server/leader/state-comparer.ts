@@ -11,7 +11,7 @@ import { throwIfRefused } from '../replica/state-access.ts';
 import { LEADER_TIMES } from './limits.ts';
 
 export interface StateComparerOptions {
-  /** Between two comparisons. */
+  /** The interval between two comparisons. */
   readonly intervalMs: number;
   /** How often a member is asked again while it computes its digest. */
   readonly pollMs: number;
@@ -54,7 +54,7 @@ export class StateComparer {
     this.#tenure = null;
   }
 
-  /** A difference on which no majority agreed; null: there is none. */
+  /** The difference on which no majority agreed, or null if there is none. */
   get difference(): StateDifference | null {
     return this.#tenure?.undecided?.difference ?? null;
   }
@@ -112,7 +112,7 @@ export class StateComparer {
     }
   }
 
-  /** The digests of the members that have one within a limited time. */
+  /** Returns the digests of the members that provide one within a limited time. */
   async #collect(index: number, { ended }: Tenure): Promise<ReadonlyMap<NodeId, TableDigests>> {
     const { monotonicNow } = this.#member;
     const digests = new Map<NodeId, TableDigests>();

@@ -10,7 +10,7 @@ export type ReadReplica = Pick<Replica, 'state'> & { readonly applier: Pick<Appl
 
 /** Jobs with at most this retention are brief, such as the actions of builds and the workers of test runs. */
 const BRIEF_MS = 24 * 60 * 60 * 1000;
-/** The part of the limit that brief jobs keep. Otherwise they could be purged before their results are read. */
+/** The fraction of the limit that brief jobs keep. Otherwise they could be purged before their results are read. */
 const BRIEF_PART = 1 / 5;
 /** About this many records are read to estimate how many brief jobs each project has. */
 const SAMPLES = 20_000;
@@ -21,14 +21,14 @@ const JOBS_PER_READ = 256;
 interface Pass {
   readonly among: 'brief' | 'all';
   readonly surplus: Surplus;
-  /** No job that expires later can be taken. */
+  /** Jobs that expire after this time are not part of the pass. */
   readonly until: Timestamp;
   after: KeptJob | null;
 }
 
 /**
- * Finds the final jobs above the limit. Brief jobs give way first, so that a flood of them does not displace the history of
- * any project. The projects with most lose the jobs whose retention ends first.
+ * Finds the final jobs above the limit. Brief jobs give way first, so that a flood of them does not displace the
+ * history of any project. The projects with the most jobs lose those whose retention ends first.
  */
 export class SurplusJobs {
   readonly #replica: ReadReplica;
@@ -46,7 +46,10 @@ export class SurplusJobs {
     return this.#pass !== null;
   }
 
-  /** Jobs that end during the count make it a little inexact. @param kept the number of final jobs */
+  /**
+   * Counts the jobs of each project, and begins a pass. Jobs that end during the count make it a little inexact.
+   * @param kept the number of final jobs
+   */
   async beginPass(kept: number, now: Timestamp): Promise<void> {
     const brief = await this.#estimateBrief(now + BRIEF_MS);
     const briefLeft = brief.total - (kept - this.#limit);
@@ -59,7 +62,7 @@ export class SurplusJobs {
     this.#pass = { ...pass, after: known.length === places.length ? (known[0] ?? null) : null };
   }
 
-  /** @returns fewer than `most` once the pass is over */
+  /** Returns the next surplus jobs, which are fewer than `most` once the pass is over. */
   async next(most: number): Promise<readonly KeptJob[]> {
     const pass = this.#pass;
     const found: KeptJob[] = [];
@@ -74,7 +77,7 @@ export class SurplusJobs {
       for (const [at, row] of rows.entries()) {
         if (found.length === most) break;
         pass.after = row;
-        if (this.#take(pass, row, jobs[at] ?? null)) found.push(row);
+        if (this.#selectIfSurplus(pass, row, jobs[at] ?? null)) found.push(row);
       }
     }
     return found;
@@ -84,13 +87,17 @@ export class SurplusJobs {
     this.#pass = null;
   }
 
-  #take({ among, surplus }: Pass, row: KeptJob, job: Job | null): boolean {
+  /** Returns whether a job is surplus in this pass, and if so counts it against its project. */
+  #selectIfSurplus({ among, surplus }: Pass, row: KeptJob, job: Job | null): boolean {
     if (job === null || (among === 'brief' && !isBrief(job)) || !surplus.take(job.plan.project)) return false;
     this.#lastLost[among].set(holderOf(job.plan.project), row);
     return true;
   }
 
-  /** The index has no projects, and reading all records would take minutes. */
+  /**
+   * Estimates the number of brief jobs in each project from a sample. The index has no projects, and reading all
+   * records would take minutes.
+   */
   async #estimateBrief(until: Timestamp): Promise<Shares> {
     const step = Math.min(Math.ceil(this.#limit / SAMPLES), ROWS_PER_READ);
     const limit = ROWS_PER_READ - (ROWS_PER_READ % step);

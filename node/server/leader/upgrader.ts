@@ -13,7 +13,8 @@ const RETRY_MS = 60_000;
 
 /**
  * Checks whether a member, or this node, supports data of that level, or commits it to that level: from then on, an
- * older program refuses to open its data folder. @returns why it cannot; null when it can
+ * older program refuses to open its data folder.
+ * @returns why the member cannot do that, or null if it can
  */
 export type PrepareLevel = (member: NodeId, level: number, mode: LevelRequest) => Promise<string | null>;
 
@@ -27,7 +28,10 @@ export class Upgrader {
   /** Whether this leader has heard from a member within an election timeout. */
   readonly #isAlive: (member: NodeId) => boolean;
   readonly #prepare: PrepareLevel;
-  /** Null while this node does not lead, or while some member or worker supports no higher level. */
+  /**
+   * The level that all support, and since when. It is null while this node does not lead, or while some member or
+   * worker supports no higher level.
+   */
   #ready: { readonly level: number; readonly since: number } | null = null;
   #state: 'stopped' | 'waiting' | 'raising' = 'stopped';
   /** After a failure, the leader tries again by itself only after this time. */
@@ -59,7 +63,8 @@ export class Upgrader {
     if (this.#state !== 'waiting') return;
     const level = this.#supported();
     const { state } = this.#member.replica;
-    if (level <= levelOf(state) || state.runners.values().some((one) => isWorkerBelow(level, one))) this.#ready = null;
+    const isBlocked = level <= levelOf(state) || state.runners.values().some((runner) => isWorkerBelow(level, runner));
+    if (isBlocked) this.#ready = null;
     else if (this.#ready?.level !== level) this.#ready = { level, since: this.#member.monotonicNow() };
     if (this.dueInMs !== 0 || this.#member.monotonicNow() < this.#retryAt) return;
     try {
@@ -114,7 +119,7 @@ export class Upgrader {
     return [...membersOf(this.#member.replica.consensus.configuration)];
   }
 
-  /** The highest level that every member supports. */
+  /** Returns the highest level that every member supports. */
   #supported(): number {
     const { nodes } = this.#member.replica.state;
     const levels = this.#members().map((member) => {

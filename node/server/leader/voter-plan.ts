@@ -12,11 +12,14 @@ export interface VoterPicture {
   /** How long a voter may be silent before it is replaced; null for no limit. */
   readonly replaceDeadAfterMs: number | null;
   desiredRoleOf(node: NodeId): DesiredRole | null;
-  /** Also true at the beginning of a leadership, until an election timeout has passed without a response. */
+  /**
+   * Whether a member is alive. At the beginning of a leadership that is assumed, until an election timeout has passed
+   * without a response.
+   */
   isAlive(node: NodeId): boolean;
-  /** Alive, and it has responded to this leader. Only such members count for a majority. */
+  /** Whether a member is alive and has responded to this leader. Only such members count for a majority. */
   isResponding(node: NodeId): boolean;
-  /** Alive, and its log is close enough to the leader's to vote. */
+  /** Whether a member is alive and its log is close enough to the leader's for it to vote. */
   isCaughtUp(node: NodeId): boolean;
   silentMs(node: NodeId): number;
 }
@@ -55,7 +58,8 @@ function demotions({ configuration, desiredRoleOf }: VoterPicture): PlannedChang
 }
 
 /**
- * There are more voters than desired, since the number was lowered. Dead voters are demoted first, the leader never.
+ * Plans demotions while there are more voters than desired, because that number was lowered. Dead voters are demoted
+ * first, and the leader never.
  */
 function surplus({ configuration, wanted, leader, isResponding }: VoterPicture): PlannedChange[] {
   if (configuration.voters.length <= wanted) return [];
@@ -66,9 +70,10 @@ function surplus({ configuration, wanted, leader, isResponding }: VoterPicture):
 }
 
 /**
- * An even number of voters tolerates no more failures than the odd number below it, and its quorum is larger. So three
- * voters become five in one joint change, once two learners are ready. One voter does become two, because acknowledged
- * data is then on two disks. A learner that a user requested as a voter is promoted alone.
+ * Plans promotions while there are too few voters. An even number of voters tolerates no more failures than the odd
+ * number below it, and its quorum is larger. So three voters become five in one joint change, once two learners are
+ * ready. One voter does become two, because acknowledged data is then on two disks. A learner that a user requested as
+ * a voter is promoted alone.
  */
 function promotions(picture: VoterPicture): PlannedChange[] {
   const { configuration, wanted, desiredRoleOf } = picture;
@@ -84,7 +89,10 @@ function promotions(picture: VoterPicture): PlannedChange[] {
   return [{ why: 'promote', nodes: pair, change: { kind: 'replace', voters: [...voters, ...pair], learners: rest } }];
 }
 
-/** A dead voter becomes a learner: it keeps its data, catches up when it returns, and can be promoted again. */
+/**
+ * Plans the replacement of dead voters. A dead voter becomes a learner: it keeps its data, catches up when it returns,
+ * and can be promoted again.
+ */
 function replacements(picture: VoterPicture): PlannedChange[] {
   const { configuration, replaceDeadAfterMs, desiredRoleOf, isAlive, silentMs } = picture;
   const [replacement] = candidates(picture);
@@ -103,7 +111,7 @@ function replacements(picture: VoterPicture): PlannedChange[] {
   }));
 }
 
-/** Learners that are ready to vote. Those that a user requested as voters come first. */
+/** Returns the learners that are ready to vote. Those that a user requested as voters come first. */
 function candidates({ configuration, desiredRoleOf, isCaughtUp }: VoterPicture): readonly NodeId[] {
   const ready = configuration.learners.filter((node) => {
     const desired = desiredRoleOf(node);

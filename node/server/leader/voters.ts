@@ -15,12 +15,12 @@ interface Tenure {
 
 /** What the leader knows about the liveness of one other member. */
 interface Watched {
-  /** Whether it has responded within an election timeout. */
+  /** Whether the member has responded within an election timeout. */
   readonly isAlive: boolean;
   readonly isCaughtUp: boolean;
-  /** When it was last alive, or when this leader began to watch it. */
+  /** When the member was last alive, or when this leader began to watch it. */
   readonly seenAt: number;
-  /** Whether it has ever responded to this leader. */
+  /** Whether the member has ever responded to this leader. */
   readonly seen: 'everSeen' | 'neverSeen';
 }
 
@@ -90,7 +90,7 @@ export class Voters {
     return member === this.#member.self || this.#watch.isAlive(member);
   }
 
-  /** 0 for a member that is alive. */
+  /** Returns for how long a member has been silent, or 0 if it is alive. */
   silentMs(member: NodeId): number {
     return this.#watch.silentMs(member, this.#member.monotonicNow());
   }
@@ -110,7 +110,7 @@ export class Voters {
     );
   }
 
-  /** @returns whether a change was made, so that there may be more to do */
+  /** Makes the next change. Returns whether one was made, so that there may be more to do. */
   async #doNext(): Promise<boolean> {
     const fulfilled = this.#fulfilled();
     if (fulfilled !== null) return this.#propose(fulfilled);
@@ -184,7 +184,7 @@ export class MemberWatch {
     for (const { peer, recentActive, caughtUp, matchIndex } of progress) {
       known.add(peer);
       const before = this.#members.get(peer);
-      // At first the core considers a peer alive although it has not responded yet.
+      // At first Raft considers a peer alive although it has not responded yet.
       const isSeen = recentActive && (before?.seen === 'everSeen' || matchIndex > 0);
       this.#members.set(peer, {
         isAlive: recentActive,
@@ -209,7 +209,7 @@ export class MemberWatch {
     return this.#members.get(node)?.isAlive ?? false;
   }
 
-  /** Alive, and not only assumed to be because this leader is new. */
+  /** Whether a member is alive, and not only assumed to be because this leader is new. */
   isResponding(node: NodeId): boolean {
     return this.isAlive(node) && this.#members.get(node)?.seen === 'everSeen';
   }
@@ -223,7 +223,7 @@ export class MemberWatch {
     return watched === undefined || watched.isAlive ? 0 : now - watched.seenAt;
   }
 
-  /** How long ago the member last responded, or null if it never responded to this leader. */
+  /** Returns how long ago the member last responded, or null if it never responded to this leader. */
   heardMsAgo(node: NodeId, now: number): number | null {
     const watched = this.#members.get(node);
     return watched === undefined || watched.seen === 'neverSeen' ? null : now - watched.seenAt;
