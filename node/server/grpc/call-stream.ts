@@ -15,7 +15,10 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 /** The headers of a call. */
 export interface Metadata {
-  /** @param name in lower case @returns bytes if the name ends with `-bin` */
+  /**
+   * Returns the values of a header, as bytes if its name ends with `-bin`.
+   * @param name the name in lower case
+   */
   get(name: string): readonly (string | Buffer)[];
 }
 
@@ -45,13 +48,16 @@ export class CallStream {
     return this.#state === 'open';
   }
 
-  /** Calls the listener once, when the call is no longer open; at once if that is so already. */
+  /** Calls the listener once, when the call is no longer open. If the call has already ended, that is at once. */
   onEnd(listener: () => void): void {
     if (this.isOpen) this.#onEnd.push(listener);
     else listener();
   }
 
-  /** Nothing is read before the first call. Null after the last message. @throws CallStatus */
+  /**
+   * Returns the next message, or null after the last one. Nothing is read from the stream before the first call.
+   * @throws CallStatus
+   */
   async receive(): Promise<Buffer | null> {
     this.#expectOpen();
     this.#reader ??= new MessageReader(this.#stream, String(this.#headers['grpc-encoding'] ?? 'identity'));
@@ -70,7 +76,7 @@ export class CallStream {
     });
   }
 
-  /** Does nothing once the call has ended. */
+  /** Sends the parts of one message. Does nothing once the call has ended. */
   send(parts: readonly Uint8Array[]): void {
     if (!this.isOpen) return;
     const stream = this.#stream;
@@ -80,7 +86,10 @@ export class CallStream {
     stream.uncork();
   }
 
-  /** Sends the status after the messages so far. Only the first status counts. @param failure null: success */
+  /**
+   * Sends the status after the messages so far. Only the first status counts.
+   * @param failure null for success
+   */
   end(failure: CallStatus | null): void {
     if (!this.isOpen) return;
     const stream = this.#stream;

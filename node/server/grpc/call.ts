@@ -16,7 +16,7 @@ export interface Call extends PublicCall {
 
 /**
  * Authenticates and authorises a call by its metadata.
- * @param address of the client; null: unknown
+ * @param address the address of the client, or null if it is unknown
  * @throws Rejection `unauthenticated`, `forbidden`
  */
 export type CallGuard = (method: DescMethod, metadata: Metadata, address: string | null) => Promise<Identity>;

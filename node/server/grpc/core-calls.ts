@@ -10,29 +10,39 @@ import type { FollowedJob } from '../service/jobs/job-service.ts';
 
 /** The calls from the gRPC server, which runs in the blob thread, to the node. Errors are those of `Core`. */
 export interface CoreCalls {
-  /** @param bearer the token as sent, or null @throws Rejection `unauthenticated` */
+  /**
+   * Returns the identity that a token stands for.
+   * @param bearer the token as sent, or null
+   * @throws Rejection `unauthenticated`
+   */
   authenticate(bearer: string | null): Promise<Identity>;
-  /** Checks that the caller has the scope in the project of a job. @throws Rejection as `ProjectAccess`, `JobTokenAccess` */
+  /**
+   * Checks that the caller has the scope in the project of a job.
+   * @throws Rejection as `ProjectAccess`, `JobTokenAccess`
+   */
   checkJob(identity: Identity, scope: Scope, id: JobId): Promise<void>;
   noteRefusal(request: RefusedRequest): Promise<void>;
-  /** Uses the state of this member, which may be behind. */
+  /** Returns whether the cluster has a feature, according to the state of this member, which may be behind. */
   clusterHas(feature: Feature): Promise<boolean>;
   /** Submits a job, or joins the unfinished one with the same key. The caller is then one of its waiters. */
   share(identity: Identity, spec: JobSpec, shareKey: string, signal: AbortSignal): Promise<SharedJob>;
   addWaiter(identity: Identity, id: JobId): Promise<void>;
   removeWaiter(identity: Identity, id: JobId): Promise<void>;
-  /** Linearizable. @throws Rejection `notFound` */
+  /**
+   * Returns a job, with a linearizable read.
+   * @throws Rejection `notFound`
+   */
   job(id: JobId): Promise<JobView>;
   /** Resolves once the job is final, or once its state has differed from `from` for `stageMs`. */
   changedJob(id: JobId, from: JobState | null, signal: AbortSignal): Promise<FollowedJob>;
   cancelJob(identity: Identity, id: JobId): Promise<void>;
   /** Follows one output of an attempt from this byte on, until the attempt has ended. */
   followOutput(output: OutputPlace, signal: AbortSignal): Promise<AsyncIterable<Uint8Array<ArrayBuffer>>>;
-  /** The outputs of an attempt, limited to this many bytes each. */
+  /** Returns the outputs of an attempt, each limited to `maxBytes`. */
   output(id: JobId, attempt: number, maxBytes: number): Promise<JobOutput>;
 }
 
-/** With the calls that concern the server itself, and those of the layers. */
+/** The core calls, together with those that concern the gRPC server itself and those of the layers. */
 export interface EdgeCalls extends CoreCalls {
   /** The `calls` of each layer, in the order of the list of layers. */
   readonly layers: readonly object[];
@@ -45,6 +55,7 @@ export interface SharedJob {
   readonly job: FollowedJob | null;
 }
 
+/** A byte offset in one output stream of an attempt. */
 export interface OutputPlace {
   readonly job: JobId;
   readonly attempt: number;

@@ -13,7 +13,10 @@ import type { Admit } from './service.ts';
 import { statusOf } from './status.ts';
 
 export interface GuardDependencies {
-  /** Receives the token as sent, or null. @throws Rejection `unauthenticated` */
+  /**
+   * Returns the identity for the token as sent, which is null if there is none.
+   * @throws Rejection `unauthenticated`
+   */
   readonly authenticate: (bearer: string | null) => Promise<Identity>;
   readonly noteRefusal: (request: RefusedRequest) => void;
 }
@@ -22,7 +25,7 @@ export function createCallGuard(
   registrations: readonly ServiceRegistration[],
   { authenticate, noteRefusal }: GuardDependencies,
 ): CallGuard {
-  const services = new Map(registrations.map((one) => [one.service.typeName, one]));
+  const services = new Map(registrations.map((registration) => [registration.service.typeName, registration]));
   return async (method, metadata, address) => {
     let principal: Principal | null = null;
     try {
@@ -45,7 +48,7 @@ function expectScope(identity: Identity, { localName }: DescMethod, service: Ser
   if (needed === 'blobs:read' || needed === 'blobs:write') expectProjectAccess(identity);
   if (allows(identity.scopes, needed)) return;
   if (!allowsSomewhere(identity, needed)) throw new Rejection('forbidden', `this token lacks the scope ${needed}`);
-  // In which project it is needed is known once the request is read.
+  // The project in which the scope is needed is known only once the request is read, so it is checked then.
   if (service?.projects?.[localName] !== undefined) return;
   throw new Rejection('forbidden', `this needs the scope ${needed} in the whole cluster`);
 }
@@ -58,7 +61,7 @@ function readBearerToken(metadata: Metadata): string | null {
   return match[1];
 }
 
-/** The audit entry for a failed call; null if it was not refused for lack of permission. */
+/** Returns the audit entry for a failed call, or null if the call was not refused for lack of permission. */
 export function refusedCall(
   error: unknown,
   { parent, name }: DescMethod,
@@ -79,8 +82,8 @@ export class AdmittedCall extends ServedCall implements Call {
 }
 
 /**
- * Authenticates a call before its request is read, so that unauthenticated clients cannot exhaust the memory, and ends
- * it with its token or with the quorum of its member.
+ * Returns a function that authenticates a call before its request is read, so that unauthenticated clients cannot
+ * exhaust the memory. An admitted call is ended when its token ends or its member loses the quorum.
  */
 export function admission(guard: CallGuard): Admit<AdmittedCall> {
   return async (method, call, address) => {

@@ -17,7 +17,7 @@ import type { TlsConfig } from '../../platform/net/tls-config.ts';
 import { GRPC_LIMITS } from './limits.ts';
 
 export interface ListenerDependencies extends Pick<CertificateWatchDependencies, 'logger' | 'reportCertificate'> {
-  /** @param address of the client; null: unknown */
+  /** @param address the address of the client, or null if it is unknown */
   readonly onRequest: (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, address: string | null) => void;
 }
 
@@ -34,7 +34,7 @@ export class Listener {
   readonly #dependencies: ListenerDependencies;
   readonly #servers: (Http2Server | Http2SecureServer)[] = [];
   readonly #sessions = new Set<ServerHttp2Session>();
-  /** Includes those that have not finished the handshake, and so have no session. */
+  /** All open sockets, including those that have not finished the handshake and so have no session. */
   readonly #sockets = new Set<Socket>();
   readonly #tls: TlsConfig | null;
   #watch: CertificateWatch | null = null;
@@ -44,7 +44,11 @@ export class Listener {
     this.#tls = tls;
   }
 
-  /** Listens on each address of the host that can be bound. @returns the port @throws as `listenError` */
+  /**
+   * Listens on each address of the host that can be bound.
+   * @returns the port
+   * @throws as `listenError`
+   */
   async listen(address: Address): Promise<number> {
     let { port } = address;
     const errors: unknown[] = [];
@@ -60,7 +64,7 @@ export class Listener {
         note(error);
         continue;
       }
-      // A connection that could not be accepted is the client's to repeat.
+      // An error means that a connection could not be accepted. Its client can connect again.
       server.on('error', ignore);
       this.#servers.push(server);
       ({ port } = server.address() as AddressInfo);

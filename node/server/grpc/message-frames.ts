@@ -7,7 +7,7 @@ import { errorCode } from '../../../src/base/errors.ts';
 import { GRPC_LIMITS } from './limits.ts';
 import { CallStatus, status } from './status.ts';
 
-/** Before each message: one byte that says whether it is compressed, and its length in four. */
+/** The size of a message's prefix: one byte that says whether it is compressed, and four for its length. */
 const PREFIX_BYTES = 5;
 
 const DECOMPRESS = new Map([
@@ -27,7 +27,7 @@ export class MessageReader {
   #state: 'open' | 'ended' | 'stopped';
   #wake: (() => void) | null = null;
 
-  /** @param encoding of the messages that are marked as compressed */
+  /** @param encoding the encoding of the messages that are marked as compressed */
   constructor(stream: Readable, encoding: string) {
     this.#stream = stream;
     this.#encoding = encoding;
@@ -40,15 +40,18 @@ export class MessageReader {
     });
   }
 
-  /** Null after the last message. @throws CallStatus */
+  /**
+   * Returns the next message, or null after the last one.
+   * @throws CallStatus
+   */
   async next(): Promise<Buffer | null> {
     if (this.#buffered < PREFIX_BYTES) await this.#fill(PREFIX_BYTES);
     if (this.#buffered === 0 && this.#state === 'ended') return null;
-    const prefix = this.#take(PREFIX_BYTES);
+    const prefix = this.#consume(PREFIX_BYTES);
     const length = prefix.readUInt32BE(1);
     if (length > GRPC_LIMITS.messageBytes) throw messageTooLarge();
     if (this.#buffered < length) await this.#fill(length);
-    const bytes = this.#take(length);
+    const bytes = this.#consume(length);
     return prefix[0] === 0 ? bytes : await decompressed(bytes, this.#encoding);
   }
 
@@ -81,8 +84,11 @@ export class MessageReader {
     });
   }
 
-  /** Copies, because a chunk shares its memory with those of other calls. */
-  #take(length: number): Buffer {
+  /**
+   * Removes the next bytes from the buffer. They are copied, because a chunk shares its memory with those of other
+   * calls.
+   */
+  #consume(length: number): Buffer {
     if (this.#state === 'stopped') throw new CallStatus(status.CANCELLED, 'cancelled');
     if (this.#buffered < length) throw new CallStatus(status.INTERNAL, 'the request ends within a message');
     const bytes = Buffer.allocUnsafe(length);
@@ -121,7 +127,10 @@ async function decompressed(bytes: Buffer, encoding: string): Promise<Buffer> {
   }
 }
 
-/** A message with its prefix, as parts that are sent one after the other. @throws CallStatus when it is too large */
+/**
+ * Encodes a message with its prefix, as parts that are sent one after the other.
+ * @throws CallStatus if the message is too large
+ */
 export type MessageWriter = (message: object) => readonly Uint8Array[];
 
 const NOTHING = new Uint8Array(0);

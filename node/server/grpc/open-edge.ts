@@ -68,7 +68,7 @@ export async function openGrpcEdge(
   return { host: listen.host, port };
 }
 
-/** The node's implementation of the calls from the gRPC server. */
+/** Returns the node's implementation of the calls from the gRPC server. */
 export function answerCoreCalls(core: Core): CoreCalls {
   const changed = (id: JobId, from: JobState | null, signal: AbortSignal): Promise<FollowedJob> =>
     core.jobs.changed(id, from, GRPC_LIMITS.stageMs, signal);
@@ -106,7 +106,10 @@ export function answerCoreCalls(core: Core): CoreCalls {
   };
 }
 
-/** The work of a job ends with that job and is not visible to others, so it is not shared with them. */
+/**
+ * Returns the share key for a caller. Work that a job submits ends with that job and is not visible to others, so it is
+ * not shared with them.
+ */
 function keyFor({ principal: { job } }: Identity, key: string): string {
   return job === undefined ? key : hash('sha256', `${job.id} ${key}`);
 }

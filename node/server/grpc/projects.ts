@@ -90,7 +90,7 @@ function withCheck(kind: MethodKind, handler: AnyHandler, check: Check): AnyHand
   }
 }
 
-interface Needed {
+interface AccessRequirement {
   readonly identity: Identity;
   readonly scope: Scope;
   readonly rule: AnyRule;
@@ -99,7 +99,7 @@ interface Needed {
 /** @throws Rejection `forbidden`, or as if a job of another project did not exist */
 async function checkRequest(
   core: Pick<CoreCalls, 'checkJob'>,
-  { identity, scope, rule }: Needed,
+  { identity, scope, rule }: AccessRequirement,
   request: unknown,
 ): Promise<void> {
   const fields = request as Record<string, string>;
@@ -112,7 +112,10 @@ async function checkRequest(
   else if (subject?.kind === 'instance') expectProject(identity, scope, subject.name);
 }
 
-/** @returns the name of the project @throws Rejection `forbidden` */
+/**
+ * Returns the project that an instance name stands for, if the caller has the scope in it.
+ * @throws Rejection `forbidden`
+ */
 function expectProject(identity: Identity, scope: Scope, instance: string): string {
   const project = instance === '' ? (onlyNamedProject(identity) ?? DEFAULT_NAME) : instance;
   if (allowsIn(identity, scope, project)) return project;

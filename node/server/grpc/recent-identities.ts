@@ -7,8 +7,8 @@ export const RECENT_MS = 100;
 
 /**
  * Lets the calls with one token share its check for a moment. A build makes about ten calls for each action, and asking
- * the main thread is a large part of each. A refusal is not remembered, so only valid tokens take memory.
- * @param clock monotonic, in milliseconds
+ * the main thread is a large part of each. A refusal is not remembered, so only valid tokens use memory.
+ * @param clock a monotonic clock in milliseconds
  */
 export function withRecentIdentities(authenticate: Authenticate, clock: () => number): Authenticate {
   let recent = new Map<string | null, ReturnType<Authenticate>>();

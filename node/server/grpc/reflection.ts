@@ -23,7 +23,7 @@ type Request = ServerReflectionRequest | AlphaRequest;
  */
 export class Reflection {
   readonly #services: readonly DescService[];
-  /** Most nodes are never asked, so nothing is prepared at the start. */
+  /** The index is built at the first request, because most nodes never get one. */
   #index: Index | null = null;
   readonly #encoded = new Map<DescFile, Uint8Array>();
 
@@ -71,7 +71,7 @@ export class Reflection {
   /** Returns the file, followed by all files that it imports. */
   #describe(file: DescFile | undefined, missing: string) {
     if (file === undefined) return failure(status.NOT_FOUND, missing);
-    const fileDescriptorProto = [...withImports([file])].map((one) => this.#encode(one));
+    const fileDescriptorProto = [...withImports([file])].map((each) => this.#encode(each));
     return { case: 'fileDescriptorResponse', value: { fileDescriptorProto } } as const;
   }
 
@@ -83,11 +83,11 @@ export class Reflection {
 }
 
 interface Index {
-  /** By path, such as `google/protobuf/any.proto`. */
+  /** The files by their paths, such as `google/protobuf/any.proto`. */
   readonly files: ReadonlyMap<string, DescFile>;
   /** The file that declares each name. */
   readonly symbols: ReadonlyMap<string, DescFile>;
-  /** By the name of the type that they extend. */
+  /** The extensions by the name of the type that they extend. */
   readonly extensions: ReadonlyMap<string, readonly DescExtension[]>;
 }
 
@@ -119,7 +119,7 @@ type Declaration = { readonly name: string } & (
   | MethodDescriptorProto
 );
 
-/** The full names of everything that is declared in a file, a message, an enum or a service. */
+/** Yields the full names of everything that is declared in a file, a message, an enum or a service. */
 function* namesIn(declaration: Declaration, scope: string): Generator<string, void> {
   for (const member of membersOf(declaration)) {
     const name = scope === '' ? member.name : `${scope}.${member.name}`;

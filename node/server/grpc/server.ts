@@ -30,7 +30,10 @@ export interface GrpcServerDependencies {
   readonly reportCertificate: ReportCertificate;
 }
 
-/** Serves the registered services, health checks and reflection. @throws as `listenError` */
+/**
+ * Serves the registered services, health checks and reflection.
+ * @throws as `listenError`
+ */
 export async function startGrpcServer(
   { registrations, guard, logger, reportCertificate }: GrpcServerDependencies,
   { listen, tls }: { readonly listen: Address; readonly tls: TlsConfig | null },
@@ -66,7 +69,7 @@ function dispatchTo(routes: ReadonlyMap<string, Route>): ListenerDependencies['o
   };
 }
 
-/** Health checks and reflection, which need no token. */
+/** Returns the routes of health checks and reflection, which need no token. */
 function publicRoutes(
   registrations: readonly ServiceRegistration[],
   closing: AbortSignal,
@@ -83,7 +86,7 @@ function publicRoutes(
 }
 
 /**
- * The health checks of gRPC. All services are served as long as the server runs.
+ * Returns the handlers of gRPC's health checks. All services count as serving as long as the server runs.
  * @param closing aborted when the server closes, which ends the calls to Watch
  */
 function healthService(services: readonly string[], closing: AbortSignal): Handlers<typeof Health.method, PublicCall> {

@@ -23,8 +23,8 @@ export type Subject =
   | { readonly kind: 'job'; readonly id: JobId };
 
 /**
- * The field that names the project, or how the subject is found in a request. Null: this message of a stream does not
- * name it again.
+ * The field of a request that names the project, or a function that finds the request's subject. The function returns
+ * null for a message of a stream that does not name the subject again.
  */
 export type ProjectRule<Request> = TextField<Request> | ((request: Request) => Subject | null);
 

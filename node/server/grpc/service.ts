@@ -32,7 +32,10 @@ export type Handlers<Methods extends GenServiceMethods, Context extends PublicCa
   readonly [Name in keyof Methods]: (request: Requests<Methods[Name]>, call: Context) => Answers<Methods[Name]>;
 };
 
-/** Returns the context that the handler receives, or refuses the call. @param address of the client; null: unknown */
+/**
+ * Returns the context that the handler receives, or refuses the call.
+ * @param address the address of the client, or null if it is unknown
+ */
 export type Admit<Context> = (method: DescMethod, call: CallStream, address: string | null) => Promise<Context>;
 
 /** Serves one call to its end. Never rejects. */
@@ -40,12 +43,12 @@ export type Route = (call: CallStream, address: string | null) => Promise<void>;
 
 type AnyMethod = (request: unknown, call: ServedCall) => Promise<object> | AsyncIterable<object>;
 
-/** The path of the method in a gRPC request. */
+/** Returns the path of the method in a gRPC request. */
 export function methodPath({ parent, name }: DescMethod): string {
   return `/${parent.typeName}/${name}`;
 }
 
-/** The methods of a service with their paths. */
+/** Returns the route of each method of a service, with its path. */
 export function createRoutes<Methods extends GenServiceMethods, Context extends ServedCall>(
   service: GenService<Methods>,
   handlers: Handlers<Methods, Context>,
@@ -95,7 +98,10 @@ async function onlyRequest(call: CallStream, type: DescMessage): Promise<Message
   throw new CallStatus(status.UNIMPLEMENTED, 'this method needs exactly one request message');
 }
 
-/** A request that cannot be read ends the call, whatever the handler makes of the error. */
+/**
+ * Yields the messages of a request stream. A message that cannot be read ends the call, whatever the handler does with
+ * the error.
+ */
 async function* requests(call: CallStream, type: DescMessage): AsyncGenerator<Message, void> {
   try {
     for (let bytes = await call.receive(); bytes !== null; bytes = await call.receive()) yield readRequest(bytes, type);

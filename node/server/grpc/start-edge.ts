@@ -31,12 +31,12 @@ export async function startGrpcEdge(
     { host, core, logger, settings: options },
     (position) => core.layers[position] ?? {},
   );
-  // The call is refused in any case.
+  // A failure to record the refusal is ignored, because the call is refused in any case.
   const noteRefusal = (request: RefusedRequest): void => void core.noteRefusal(request).catch(() => undefined);
   const checkJob: CoreCalls['checkJob'] = (...given) => core.checkJob(...given);
-  const registrations = services.map((one) => limitToProjects(one, { checkJob, noteRefusal }));
+  const registrations = services.map((service) => limitToProjects(service, { checkJob, noteRefusal }));
   const guard = createCallGuard(registrations, { authenticate, noteRefusal });
-  // The next review repeats it.
+  // A report that fails is repeated at the next review of the certificate.
   const reportCertificate = (problem: string | null, expiresAt: number): void =>
     void core.reportCertificate(problem, expiresAt).catch(() => undefined);
   return await startGrpcServer({ registrations, guard, logger, reportCertificate }, options);

@@ -26,8 +26,8 @@ export const status = {
 export type StatusCode = (typeof status)[keyof typeof status];
 
 /**
- * Clients of remote execution retry calls that end with CANCELLED, UNKNOWN, DEADLINE_EXCEEDED, ABORTED, INTERNAL or
- * UNAVAILABLE.
+ * The status for each error code. Clients of remote execution retry calls that end with CANCELLED, UNKNOWN,
+ * DEADLINE_EXCEEDED, ABORTED, INTERNAL or UNAVAILABLE.
  */
 const CODE_OF: Readonly<Partial<Record<RejectionCode | FaultCode, StatusCode>>> = {
   notSupported: status.UNIMPLEMENTED,

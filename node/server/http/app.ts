@@ -40,7 +40,7 @@ export interface HttpDependencies {
    * Routes for the protocols of other systems. They are checked like API routes, but are not in the OpenAPI document.
    */
   readonly layerRoutes?: readonly Route[];
-  /** As in `GuardOptions`. */
+  /** See `GuardOptions.poolUrls`. */
   readonly poolUrls?: () => Iterable<string>;
 }
 
@@ -56,10 +56,10 @@ export interface AppOptions {
 }
 
 export interface App {
-  /** It does not listen yet. */
+  /** The HTTP server, which does not listen yet. */
   readonly server: Server;
   readonly routes: readonly Route[];
-  /** Called once the port is known; until then every request is refused. */
+  /** Sets the bound address once the port is known. Until then, every request is refused. */
   bind(address: Address): void;
   stop(): void;
 }
@@ -86,7 +86,7 @@ const PREFLIGHT_HEADERS = {
   'access-control-allow-methods': 'GET, HEAD, POST, PUT, DELETE',
   'access-control-allow-headers':
     'authorization, content-type, idempotency-key, if-match, if-none-match, if-range, last-event-id, range, traceparent, tracestate',
-  /** Seconds. */
+  /** The number of seconds for which a browser may cache the answer to a preflight. */
   'access-control-max-age': '600',
 } as const;
 

@@ -18,7 +18,8 @@ export function createRouter(ofApis: readonly Route[], serving: Serving): Reques
   const session = randomBytes(4).toString('hex');
   let count = 0;
   function exchangeOf(raw: IncomingMessage, response: ServerResponse, params = {}, query = {}): Exchange {
-    return { raw, response, params, query, requestId: `${session}-${(count += 1).toString(36)}` };
+    count += 1;
+    return { raw, response, params, query, requestId: `${session}-${count.toString(36)}` };
   }
   function refuse(error: Error, raw: IncomingMessage, response: ServerResponse): void {
     serving.refuseUnknown(error, exchangeOf(raw, response), protocolOf(routes, raw.url ?? ''));
@@ -45,14 +46,14 @@ export function createRouter(ofApis: readonly Route[], serving: Serving): Reques
   return (raw, response) => router.lookup(raw, response);
 }
 
-/** Every GET route also serves HEAD, which runs the same handler and sends no body. */
+/** Adds a HEAD route for every GET route that has none. It runs the same handler and sends no body. */
 function withHead(routes: readonly Route[]): readonly Route[] {
   const own = new Set(routes.filter(({ method }) => method === 'HEAD').map(({ path }) => path));
   const readable = routes.filter(({ method, path }) => method === 'GET' && !own.has(path));
   return [...routes, ...readable.map((route): Route => ({ ...route, method: 'HEAD' }))];
 }
 
-/** The protocol whose clients use this path, with any method. */
+/** Returns the protocol whose clients use this path, with any method. */
 function protocolOf(routes: readonly Route[], url: string): RouteProtocol | undefined {
   return routes.find(({ path, protocol }) => protocol !== undefined && matches(path, pathOf(url)))?.protocol;
 }

@@ -17,13 +17,13 @@ export interface HttpOptions {
   readonly allowedHosts: readonly string[];
   /** Other origins whose pages may use the API, as `https://jobs.example`; none by default. */
   readonly allowedOrigins?: readonly string[];
-  /** With `loopbackOpen` this refuses to start on any other than a loopback address. */
+  /** With `loopbackOpen`, the server refuses to start on any address other than loopback. */
   readonly auth?: 'required' | 'loopbackOpen';
-  /** Null or absent to serve only HTTP. */
+  /** The certificate, or null or absent to serve only HTTP. */
   readonly tls?: TlsConfig | null;
   /** The URL for clients, whose host is allowed too. Null or absent to derive it from the address. */
   readonly url?: string | null;
-  /** Shown in /openapi.json. */
+  /** The version that /openapi.json shows. */
   readonly version?: string;
 }
 
@@ -40,11 +40,14 @@ export interface HttpServer {
 
 /** How long answers that have begun may take to finish. */
 const CLOSE_GRACE_MS = 2_000;
-/** A server that is bound to `::` accepts IPv4 too. */
+/** The loopback address of a server that is bound to all addresses. A server that is bound to `::` accepts IPv4 too. */
 const LOOPBACK = '127.0.0.1';
 const BACKLOG = 1024;
 
-/** @throws Rejection `forbidden` for an open address, `conflict` when the port is in use; Fault `stopping` otherwise */
+/**
+ * Starts the HTTP server.
+ * @throws Rejection `forbidden` for an open address, `conflict` if the port is in use; Fault `stopping` otherwise
+ */
 export async function createHttpServer(
   dependencies: HttpDependencies & { readonly reportCertificate: ReportCertificate },
   options: HttpOptions,
@@ -101,16 +104,20 @@ export async function createHttpServer(
         server.closeAllConnections();
         secure?.close();
       }, CLOSE_GRACE_MS);
-      await Promise.all([server, ...others].map((one) => new Promise((resolve) => one.close(resolve))));
+      await Promise.all([server, ...others].map((listener) => new Promise((resolve) => listener.close(resolve))));
       clearTimeout(force);
       secure?.close();
     },
   };
 }
 
-/** Clients differ in which address of a name they try. Those that cannot be bound, or are bound already, are left out. */
+/**
+ * Listens on the other addresses of a name, because clients differ in which of them they try. Addresses that cannot be
+ * bound, or are bound already, are left out.
+ */
 async function listenAtOtherAddresses(server: Server, { host, port }: Address): Promise<readonly Listener[]> {
   const listeners: Listener[] = [];
+  // If the lookup fails, the server is still reachable at the address that it has bound.
   for (const { address } of await lookup(host, { all: true }).catch(() => [])) {
     const listener = createServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
       server.emit('connection', socket),
@@ -125,7 +132,7 @@ async function listenAtOtherAddresses(server: Server, { host, port }: Address): 
   return listeners;
 }
 
-/** An address at which other machines probably reach a server that is bound to all addresses. */
+/** Returns an address at which other machines probably reach a server that is bound to all addresses. */
 function machineAddress(wildcard: string): string {
   const found = interfaceAddresses().filter(({ internal }) => !internal);
   const ipv6 = wildcard === '::' ? found.find(({ scopeid }) => scopeid === 0) : undefined;
@@ -133,7 +140,8 @@ function machineAddress(wildcard: string): string {
 }
 
 /**
- * Prefers the bound host, then the names in their order. If the certificate is valid for none, it is the bound host.
+ * Returns an HTTPS URL for which the certificate is valid, trying the bound host first and then the names in their
+ * order. If the certificate is valid for none of them, the URL has the bound host.
  */
 function urlOf(address: Address, names: readonly string[], secure: SecureConnections): string {
   const hosts = [formatAddress(address), ...names.map((name) => withPort(name, address.port))];
@@ -141,7 +149,7 @@ function urlOf(address: Address, names: readonly string[], secure: SecureConnect
   return `https://${valid ?? formatAddress(address)}`;
 }
 
-/** @param name as in `allowedHosts` */
+/** @param name NAME or NAME:PORT, as in `allowedHosts` */
 function withPort(name: string, port: number): string {
   return isIP(name) !== 6 && /:\d+$/.test(name) ? name : formatAddress({ host: name, port });
 }

@@ -37,7 +37,7 @@ export interface TableDependencies extends SessionDependencies {
   readonly openApi: () => { readonly openapi: string };
 }
 
-/** Every endpoint with its handler, or with the generic one that follows its definition. */
+/** Returns every endpoint with its handler, or with the generic handler that follows its definition. */
 export function routeTable(dependencies: TableDependencies): readonly Route[] {
   const { api, core } = dependencies;
   const handlers = new Map(handledRoutes(dependencies).map((route) => [methodAndPath(route), route]));

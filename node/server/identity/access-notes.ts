@@ -10,15 +10,18 @@ import { throwIfRefused } from '../replica/state-access.ts';
 
 /** A request that was answered with 401 or 403, for the audit log. */
 export interface RefusedRequest {
-  /** Null: it had no valid token. */
+  /** The caller, or null if the request had no valid token. */
   readonly principal: Principal | null;
   readonly address: string | null;
   readonly action: string;
   /** The kind of the object. */
   readonly kind: string;
-  /** As the request names it. */
+  /** The object, as the request names it. */
   readonly object: string | null;
-  /** Only one in which the caller has rights, because the entry uses that project's share of the log. */
+  /**
+   * The project, which is set only if the caller has rights in it, because the entry uses that project's share of the
+   * log.
+   */
   readonly project?: string;
   readonly code: RejectionCode;
 }
@@ -29,13 +32,13 @@ export type NotedAction = Pick<Access, 'action' | 'kind' | 'objects' | 'project'
 export interface AccessNotesOptions {
   /** How long refusals are collected before they are proposed. */
   readonly gatherMs: number;
-  /** The entries in one proposal; the others wait and continue to be counted. */
+  /** The number of entries in one proposal. The others wait and continue to be counted. */
   readonly entries: number;
-  /** Different refusals that may wait. Those beyond it are counted together. */
+  /** The number of different refusals that may wait. Further ones are counted together. */
   readonly waiting: number;
 }
 
-/** One node that is flooded with requests adds at most some 40,000 entries a day. */
+/** With these options, a node that is flooded with requests adds at most some 40,000 entries a day. */
 const OPTIONS: AccessNotesOptions = { gatherMs: 10_000, entries: 5, waiting: 1000 };
 /** How long the end of the node may be delayed. */
 const STOP_MS = 500;
@@ -61,12 +64,17 @@ export class AccessNotes {
     this.#options = options;
   }
 
-  /** Resolves once a quorum has the entry, so that nothing is done without one. @throws as `Proposer.propose` */
+  /**
+   * Records an action. Resolves once a quorum has the entry, so that nothing is done without one.
+   * @throws as `Proposer.propose`
+   */
   async record({ id, token, address }: Principal, noted: NotedAction): Promise<void> {
     await this.#propose([{ ...noted, principal: id, token, address: address ?? null, count: 1, refused: null }]);
   }
 
-  /** Counts it with equal ones, so that nobody can fill the log with refused requests. */
+  /**
+   * Records a refusal. Equal refusals are counted in one entry, so that nobody can fill the log with refused requests.
+   */
   refused({ principal, address, action, kind, object, project, code }: RefusedRequest): void {
     if (this.#stopped || !clusterHas(this.#replica.state, 'auditLog')) return;
     const { id = 'nobody', token = null } = principal ?? {};
@@ -93,7 +101,7 @@ export class AccessNotes {
   /** Proposes the refusals that have waited longest. Never rejects. */
   async flush(): Promise<void> {
     if (this.#timer !== null) clearTimeout(this.#timer);
-    // Nothing waits for a node that stops.
+    // A node that stops has no later flush, so it proposes as many entries as a command can have.
     const first = [...this.#waiting].slice(0, this.#stopped ? ACCESSES_MAX : this.#options.entries);
     for (const [key] of first) this.#waiting.delete(key);
     this.#timer =

@@ -29,7 +29,7 @@ export class JobIdentities {
     this.#signingKeys = new SigningKeys(keys);
   }
 
-  /** A new key, which is used as soon as the state contains it. */
+  /** Creates a signing key, which is used as soon as the state contains it. */
   createKey(): ReturnType<SigningKeys['create']> {
     return this.#signingKeys.create();
   }
@@ -41,7 +41,10 @@ export class JobIdentities {
     return { keys: valuesByKey(signingKeys).map((key) => ({ ...publicJwk(key), kid: key.id, ...shared })) };
   }
 
-  /** @throws Rejection `notFound` */
+  /**
+   * Returns the document for OpenID Connect Discovery.
+   * @throws Rejection `notFound`
+   */
   configuration() {
     const issuer = issuerOf(this.#member.replica.state);
     return {
@@ -63,7 +66,7 @@ export class JobIdentities {
     if (principal.job === undefined)
       throw new Rejection('notSupported', 'only jobs have an identity: run this in a job');
     const { id, attempt } = principal.job;
-    // Its end may have been committed without this node knowing it yet.
+    // The end of the attempt may have been committed without this node knowing it yet.
     await replica.barrier();
     const job = replica.state.jobs.get(id);
     const isLive = job?.state === 'assigned' || job?.state === 'running';
@@ -81,7 +84,7 @@ export class JobIdentities {
     return { token, expiresAt: new Date(expiresAt).toISOString() };
   }
 
-  /** Most nodes never need the package, so it is loaded here. */
+  /** Signs a token with the current key. The library is loaded here, because most nodes never need it. */
   async #sign(claims: JWTPayload): Promise<string> {
     const key = this.#member.replica.state.signingKeys.values().find(({ until }) => until === null);
     if (key === undefined) throw noIssuer();
@@ -103,14 +106,17 @@ function noIssuer(): Rejection {
   );
 }
 
-/** In whole seconds, as in the token. */
+/**
+ * Returns when a token expires, which is at the attempt's timeout at the latest. The time is rounded down to whole
+ * seconds, as in the token.
+ */
 function expiryOf({ current, plan }: LiveJob, at: Timestamp): Timestamp {
   const startedAt = current.state === 'running' ? current.startedAt : at;
   const end = plan.timeoutMs === null ? Infinity : startedAt + plan.timeoutMs;
   return Math.floor(Math.min(at + LIMITS.identityTtlMs, end) / 1000) * 1000;
 }
 
-/** Nothing here is chosen by the job, except for the audience. */
+/** Returns the claims of a token. The job chooses none of them, except for the audience. */
 function claimsOf(
   { id, plan, submittedBy, schedule, current }: LiveJob,
   { iss, aud, at, expiresAt }: { iss: string; aud: string; at: Timestamp; expiresAt: Timestamp },
@@ -119,7 +125,7 @@ function claimsOf(
   return {
     iss,
     aud,
-    // Some systems compare nothing else.
+    // The subject names the project and the queue, because some systems compare no other claim.
     sub: `project:${project}:queue:${queue}`,
     iat: Math.floor(at / 1000),
     exp: expiresAt / 1000,

@@ -11,13 +11,16 @@ const TOKEN = /^qjob_([0-9a-f-]{36})_(\d{1,9})_([A-Za-z0-9_-]{43})(?:_([\w-]{1,6
 const BLOCK_BYTES = 64;
 
 export interface TokenSubject extends JobAttempt {
-  /** A job that is handed back keeps the number of its attempt, so a worker's token is valid only while it has the job. */
+  /**
+   * The worker that got the token. A job that is handed back keeps the number of its attempt, so a worker's token is
+   * valid only while that worker has the job.
+   */
   readonly worker?: string;
 }
 
 /**
- * The tokens that jobs find in their environment. None is stored: each names its attempt and is authentic by a MAC
- * under a key that every member derives from the cluster's, so any node can create and check them.
+ * The tokens that jobs find in their environment. None is stored: each names its attempt and is authenticated by a MAC
+ * under a key that every member derives from the cluster key, so any node can create and check them.
  */
 export class JobTokens {
   readonly #keys: IssuingKeys;
@@ -38,7 +41,9 @@ export class JobTokens {
     return `qjob_${id}_${attempt}_${mac}${worker === undefined ? '' : `_${worker}`}`;
   }
 
-  /** The attempt that a token was made for, whether it still runs or not; null: it is not a token of a job. */
+  /**
+   * Returns the attempt that a token was made for, whether or not it still runs, or null if the text is no job token.
+   */
   parse(text: string): TokenSubject | null {
     const [, id = '', attempt, mac = '', worker] = TOKEN.exec(text) ?? [];
     if (!isJobId(id)) return null;
@@ -53,7 +58,7 @@ export class JobTokens {
     return job !== undefined && isLive(job) && job.current.attempt === attempt ? job.current.assignedAt : undefined;
   }
 
-  /** HMAC-SHA-256 by two calls without garbage, because each attempt needs one. */
+  /** Computes HMAC-SHA-256 with two calls of `hash`, which create little garbage, because each attempt needs a MAC. */
   #mac(key: Uint8Array, { id, attempt, worker }: TokenSubject): Buffer {
     const pads = this.#padsOf(key);
     const text = worker === undefined ? `${id}/${attempt}` : `${id}/${attempt}/${worker}`;

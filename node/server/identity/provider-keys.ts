@@ -32,7 +32,7 @@ interface KnownKeys {
 /** The public keys of identity providers. */
 export class ProviderKeys {
   readonly #fetchKeys: (provider: IdentityProvider) => Promise<JSONWebKeySet>;
-  /** In milliseconds, by a clock that does not jump. */
+  /** A monotonic clock in milliseconds. */
   readonly #now: () => number;
   readonly #known = new Map<string, KnownKeys>();
 
@@ -44,7 +44,10 @@ export class ProviderKeys {
     this.#now = dependencies.now;
   }
 
-  /** Finds the key of a token. The function throws errors of jose, and Fault `providerUnreachable`. */
+  /**
+   * Returns a function that finds the key of a token. That function throws errors of jose, and Fault
+   * `providerUnreachable`.
+   */
   of(provider: IdentityProvider): JWTVerifyGetKey {
     if (provider.keys !== undefined) return createLocalJWKSet(JSON.parse(provider.keys) as JSONWebKeySet);
     return async (header, token) => {
@@ -72,7 +75,7 @@ export class ProviderKeys {
     }
   }
 
-  /** Requests that come soon after each other share one fetch, and its error. */
+  /** Fetches the keys of a provider. Requests that come soon after each other share one fetch, and its error. */
   #fetch(provider: IdentityProvider): Promise<Fetched> {
     const known = this.#knownKeys(provider);
     const at = this.#now();
@@ -95,8 +98,8 @@ export class ProviderKeys {
 }
 
 /**
- * Fetches the keys of an identity provider by OpenID Connect Discovery. It may name an address on another host, which
- * must be on the internet: otherwise a provider could make this node read from its own network.
+ * Fetches the keys of an identity provider by OpenID Connect Discovery. The provider may name an address on another
+ * host, which must be on the internet: otherwise a provider could make this node read from its own network.
  * @throws Fault `providerUnreachable`, with the reason as its cause: callers without a token must not see addresses
  */
 export async function fetchKeys(
@@ -119,7 +122,7 @@ export async function fetchKeys(
   }
 }
 
-/** Redirects are not followed: providers have none at these addresses. */
+/** Fetches a JSON document. Redirects are not followed, because providers have none at these addresses. */
 async function readJson(address: string, http: HttpClient, signal: AbortSignal): Promise<unknown> {
   const url = new URL(address);
   const answer = await http.send(url, { headers: { accept: 'application/json' }, signal }).catch((error: unknown) => {

@@ -19,12 +19,15 @@ export class SigningKeys {
     return { id, x, y, sealed: this.#cipher.encrypt(id, d) };
   }
 
-  /** @returns as `TextCipher.renew` */
+  /** Returns the result of `TextCipher.renew` for a sealed key. */
   renew(id: string, sealed: string): string | null {
     return this.#cipher.renew(id, sealed);
   }
 
-  /** @throws Fault `corrupt` when this cluster did not create it */
+  /**
+   * Decrypts a private key.
+   * @throws Fault `corrupt` if this cluster did not create the key
+   */
   open(key: SigningKey): KeyObject {
     const d = this.#cipher.decrypt(key.id, key.sealed);
     if (d === null)
@@ -33,7 +36,7 @@ export class SigningKeys {
   }
 }
 
-/** In the order that the thumbprint of RFC 7638 needs. */
+/** Returns the public key, with its members in the order that the thumbprint of RFC 7638 needs. */
 export function publicJwk({ x, y }: Pick<SigningKey, 'x' | 'y'>) {
   return { crv: 'P-256', kty: 'EC', x, y };
 }

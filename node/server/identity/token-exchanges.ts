@@ -57,7 +57,7 @@ export class TokenExchanges {
 
   async #findProvider(issuer: string): Promise<IdentityProvider> {
     const find = (): IdentityProvider | undefined =>
-      [...this.#member.replica.state.identityProviders.values()].find((one) => one.issuer === issuer);
+      [...this.#member.replica.state.identityProviders.values()].find((provider) => provider.issuer === issuer);
     const known = find();
     if (known !== undefined) return known;
     // This node may not have applied yet that the provider was set through another one.
@@ -69,13 +69,13 @@ export class TokenExchanges {
   }
 
   /**
-   * The same identity token always leads to the same token, so repeating a request creates nothing. The signature is left
-   * out: others that are also valid can be derived from one.
+   * Derives the token for an identity token. The result is always the same, so repeating a request creates nothing. The
+   * signature is left out, because other valid signatures can be derived from it.
    */
   #tokenFor(identityToken: string): NewToken {
     const signed = identityToken.slice(0, identityToken.lastIndexOf('.'));
     const { clusterKey, otherKeys = [] } = this.#keys;
-    // Otherwise a rotation would let an identity token whose token was revoked be exchanged again.
+    // Earlier keys are tried too, or a rotation would let an identity token whose token was revoked be exchanged again.
     const earlier = otherKeys.filter(({ use }) => use !== 'restored').map(({ key }) => deriveToken(key, signed));
     return earlier.find(({ id }) => this.#member.replica.state.exchanges.has(id)) ?? deriveToken(clusterKey, signed);
   }
@@ -90,10 +90,9 @@ function deriveToken(clusterKey: Uint8Array, signed: string): NewToken {
   return { id, secret, hash: hashSecret(secret) };
 }
 
-/** Most nodes never need it, so they start without it. */
+/** Loads the code that verifies identity tokens. Most nodes never need it, so they start without it. */
 async function loadVerifier({ logger }: Member) {
-  const [{ ProviderKeys }, { fetchKeys }, { issuerOf, verifyIdentity }] = await Promise.all([
-    import('./provider-keys.ts'),
+  const [{ ProviderKeys, fetchKeys }, { issuerOf, verifyIdentity }] = await Promise.all([
     import('./provider-keys.ts'),
     import('./verify-identity.ts'),
   ]);

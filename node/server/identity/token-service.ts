@@ -22,12 +22,12 @@ import type { JobTokens, TokenSubject } from './job-tokens.ts';
 
 export interface TokenRequest {
   readonly name: string;
-  /** In the whole cluster. */
+  /** The scopes that the token has in the whole cluster. */
   readonly scopes: readonly Scope[];
   readonly grants: readonly Grant[];
-  /** Null: it does not expire. */
+  /** How long the token is valid, or null if it does not expire. */
   readonly ttlMs: number | null;
-  /** Absent: it is for clients. */
+  /** The terms of a token for hosted runners. A token for clients has none. */
   readonly runners?: RunnerTerms;
   readonly workers?: WorkerTerms;
 }
@@ -37,7 +37,7 @@ const TOKEN = /^qt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})$/;
 
 const LENT_START = 'qlent_';
 
-/** Requests with an unknown token that wait until this node has the newest state. */
+/** The maximum number of requests with an unknown token that wait until this node has the newest state. */
 const UNKNOWN_TOKENS_IN_FLIGHT = 16;
 
 export interface NewToken {
@@ -67,7 +67,7 @@ function formatRunnerToken({ id, secret }: Pick<NewToken, 'id' | 'secret'>): str
   return `${RUNNER_TOKEN_START}${id}_${secret}`;
 }
 
-/** Converts a runner token to the form of other tokens; null if it is not one. */
+/** Converts a runner token to the form of other tokens. Returns null if the text is no runner token. */
 export function plainRunnerToken(text: string): string | null {
   return text.startsWith(RUNNER_TOKEN_START) ? `qt_${text.slice(RUNNER_TOKEN_START.length)}` : null;
 }
@@ -90,11 +90,12 @@ export function parseToken(text: string): NewToken | null {
 /** Creates the text of a join token, which also contains the key of the cluster and addresses of nodes. */
 export type JoinTokenFormat = (token: NewToken, expiresAt: number) => string;
 
+/** Creates tokens, and authenticates those of clients, of jobs and of this process's threads. */
 export class TokenService {
   readonly #replica: Replica;
   readonly #jobTokens: JobTokens;
   readonly #formatJoinToken: JoinTokenFormat;
-  /** By the hash of the token. */
+  /** The holders of lent tokens, by the hash of the token. */
   readonly #lent = new Map<string, Principal | Identity>();
   #catchingUp = 0;
 
@@ -107,7 +108,11 @@ export class TokenService {
     this.#formatJoinToken = formatJoinToken;
   }
 
-  /** @param bearer the token as sent, or null. @throws Rejection `unauthenticated` */
+  /**
+   * Returns the identity that a token stands for.
+   * @param bearer the token as sent, or null
+   * @throws Rejection `unauthenticated`
+   */
   async authenticate(bearer: string | null): Promise<Identity> {
     if (bearer?.startsWith(LENT_START) === true) return this.#authenticateLent(bearer);
     const attempt = bearer === null ? null : this.#jobTokens.parse(bearer);
@@ -115,14 +120,14 @@ export class TokenService {
   }
 
   /**
-   * A token for a thread of this process, with the rights that the principal has at each request. It is only in the
-   * memory of this node, and valid until it is disposed.
+   * Returns a token for a thread of this process, with the rights that the principal has at each request. The token is
+   * only in the memory of this node, and is valid until it is disposed.
    */
   lend(principal: Principal): Disposable & { readonly token: string } {
     return this.#lend(principal);
   }
 
-  /** Like `lend`, but it can only read the jobs and blobs of a project. `apply` accepts no command of its principal. */
+  /** Lends a token that can only read the jobs and blobs of a project. `apply` accepts no command of its principal. */
   lendReader(project: string): Disposable & { readonly token: string } {
     const principal = { id: 'system:reader', token: null, kind: 'token' } as const;
     return this.#lend({
@@ -132,7 +137,7 @@ export class TokenService {
     });
   }
 
-  /** Like `lendReader`, but it can read everything. */
+  /** Lends a token like that of `lendReader`, except that it can read everything. */
   lendForBackup(): Disposable & { readonly token: string } {
     return this.#lend({ principal: { id: 'system:backup', token: null, kind: 'token' }, scopes: ['admin'] });
   }
@@ -187,8 +192,8 @@ export class TokenService {
   }
 
   /**
-   * Waits for the newest state. Beyond the limit the state is used as it is, so that requests without a valid token do
-   * not displace reads.
+   * Waits for the newest state. If too many callers wait already, it returns at once, so that requests without a valid
+   * token do not displace reads.
    * @throws Fault, so that the client tries a member that may know its token
    */
   async catchUp(): Promise<void> {
@@ -203,7 +208,7 @@ export class TokenService {
     const expiresAt = request.ttlMs === null ? null : Date.now() + request.ttlMs;
     const { id, hash } = token;
     const { name, grants, runners, workers } = request;
-    // Members of earlier versions do not know the field.
+    // Empty `grants` are left out, because members of earlier versions do not know the field.
     const record = {
       id,
       hash,
@@ -218,7 +223,10 @@ export class TokenService {
     return createdView({ ...record, ...(workers && { workers: { ...workers, used: 0, present: 0 } }) }, token);
   }
 
-  /** @param request `ttlMs` null: it expires with the old token. `graceMs` null: the old token is revoked */
+  /**
+   * Replaces a token with a new one. If `ttlMs` is null, the new token expires when the old one would have. If
+   * `graceMs` is null, the old token is revoked.
+   */
   async rotate(
     { principal }: Identity,
     id: TokenId,
@@ -270,7 +278,10 @@ export function jobIdentity(state: Pick<ClusterState, 'tokens' | 'cluster'>, att
   return { principal: jobPrincipal(attempt), project: job.plan.project, ...rights, ...own, ...unprotected };
 }
 
-/** The job, while the token of this attempt is valid. At a hosted runner that ends with the token of the runner. */
+/**
+ * Returns the job while the token of this attempt is valid, and otherwise null. At a hosted runner, the token also ends
+ * with that of the runner.
+ */
 export function jobOfToken(state: ClusterState, { id, attempt }: JobAttempt): LiveJob | null {
   const job = state.jobs.get(id);
   if (job === undefined || !isLive(job) || job.current.attempt !== attempt) return null;
@@ -288,6 +299,7 @@ function hasExpired({ expiresAt }: TokenRecord): boolean {
   return expiresAt !== null && expiresAt <= Date.now();
 }
 
+/** Compares two hashes in a time that does not depend on where they differ. */
 export function isSame(a: string, b: string): boolean {
   return a.length === b.length && timingSafeEqual(Buffer.from(a), Buffer.from(b));
 }

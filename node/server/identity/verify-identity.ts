@@ -13,11 +13,14 @@ const GOOGLE = { issuer: 'https://accounts.google.com', alias: 'accounts.google.
 export interface VerifiedIdentity {
   readonly subject: string;
   readonly payload: JWTPayload;
-  /** Milliseconds since 1970. */
+  /** The expiry in milliseconds since 1970. */
   readonly expiresAt: number;
 }
 
-/** The issuer that a token claims to be from, which is not verified. @throws Rejection `identityRefused` */
+/**
+ * Returns the issuer that a token claims to be from, without verifying it.
+ * @throws Rejection `identityRefused`
+ */
 export function issuerOf(token: string): string {
   try {
     const { iss } = decodeJwt(token);
@@ -47,7 +50,7 @@ export async function verifyIdentity(
     });
     const { sub: subject, exp = 0, iat = 0 } = payload;
     if (iat * 1000 > now + LIMITS.clockDifferenceMs) throw early('was issued at', iat, now);
-    // The library checks only that it is there.
+    // The library checks only that the subject is present.
     if (typeof subject !== 'string' || subject === '' || CONTROL_CHARACTER.test(subject))
       throw refused('has no valid subject (sub)');
     const expiresAt = Math.floor(exp * 1000);
@@ -94,7 +97,7 @@ function early(what: string, from: number, now: number): Rejection {
   return refused(`${what} ${timeOf(from)}, and ${clocks}: correct the clock that is wrong`);
 }
 
-/** @param seconds since 1970; a token may contain any number */
+/** @param seconds the seconds since 1970; a token may contain any number */
 function timeOf(seconds: number): string {
   const date = new Date(seconds * 1000);
   return Number.isNaN(date.getTime()) ? String(seconds) : date.toISOString();

@@ -21,7 +21,7 @@ export interface WorkerIdentity {
   readonly id: NodeId;
   readonly name: string;
   readonly pool: string;
-  /** Absent: all. */
+  /** The projects whose jobs the worker may run. If absent, it may run those of all projects. */
   readonly projects?: readonly string[];
 }
 
@@ -45,7 +45,8 @@ export class WorkerCredentials {
   }
 
   /**
-   * A worker ends when it is refused, so only the newest state may refuse it.
+   * Returns the worker that a credential belongs to. A worker ends when it is refused, so only the newest state may
+   * refuse it.
    * @throws Rejection `unauthenticated`; a Fault if this node cannot get the newest state
    */
   async authenticate(bearer: string | null): Promise<WorkerIdentity> {
@@ -107,15 +108,18 @@ export class WorkerCredentials {
     return { id, clusterId: state.cluster.clusterId, pool, ...(projects && { projects }) };
   }
 
-  /** Callers share one barrier that starts after their call, so unknown tokens cannot displace other reads. */
+  /**
+   * Waits for the newest state. Callers share one barrier that starts after their call, so unknown tokens cannot
+   * displace other reads.
+   */
   catchUp(): Promise<unknown> {
     return this.#barriers.add();
   }
 }
 
 /**
- * The worker with this token, in a state that may be old; null if there is none. The credential ends in the entry that
- * removes the worker's runner, so a session must end at the event `runner` with the value null.
+ * Returns the worker with this token in a state that may be old, or null if there is none. The credential ends in the
+ * entry that removes the worker's runner, so a session must end at the event `runner` with the value null.
  */
 export function findWorker(
   state: Pick<ClusterState, 'workerCredentials' | 'tokens' | 'machines' | 'pools'>,
@@ -145,7 +149,7 @@ export class MachineTokens {
     return `qm_${machine}_${this.#mac(keyAt(this.#keys, this.#requestedAt(machine)), machine).toString('hex')}`;
   }
 
-  /** The name of the machine that a token was made for; null: this cluster has not made it. */
+  /** Returns the name of the machine that a token was made for, or null if this cluster has not made the token. */
   parse(text: string): string | null {
     const [, machine, mac = ''] = MACHINE_TOKEN.exec(text) ?? [];
     if (machine === undefined) return null;

@@ -13,7 +13,7 @@ export type LineOutcome =
   | { readonly kind: 'accepted'; readonly id: JobId }
   | { readonly kind: 'refused'; readonly error: Problem };
 
-/** A line that was read. One without a spec is refused from the start. */
+/** A line that was read. A line without a spec is refused from the start. */
 export interface ChunkLine {
   readonly spec: BatchLineSpec | null;
   readonly id: JobId;
@@ -25,7 +25,7 @@ export interface ChunkLine {
 /** The outcome of a line with a name: `open` while it is undecided, else its job, or the code of its refusal. */
 export interface NamedLine {
   state: 'open' | 'accepted' | 'refused';
-  /** Its job; for a line that was already submitted under the same key, the job of that submission. */
+  /** The line's job. For a line that was already submitted under the same key, this is the job of that submission. */
   id: JobId;
   refusedAs: string | null;
 }
@@ -41,7 +41,7 @@ interface OpenLine {
 export interface ChunkDependencies {
   readonly names: LineNames;
   readonly submit: (items: readonly SubmitItem[]) => Promise<readonly SubmitResult[]>;
-  /** The problem to report for an error of `submit`. */
+  /** Returns the problem to report for an error of `submit`. */
   readonly problemOf: (error: unknown) => Problem;
 }
 
@@ -96,7 +96,7 @@ async function submitOnce(lines: readonly ChunkLine[], dependencies: ChunkDepend
   }
 }
 
-/** The job's spec; null for a line that is refused, or that depends on one that is. */
+/** Returns the job's spec, or null for a line that is refused. Refuses a line that depends on a refused one. */
 function resolveOrRefuse(line: ChunkLine, { names }: ChunkDependencies) {
   if (line.spec === null || line.outcome !== null) return null;
   try {
@@ -143,7 +143,7 @@ export class LineNames {
   readonly #project: string;
   readonly #lines = new Map<string, NamedLine>();
 
-  /** @param project whose share of `refs` the batch uses */
+  /** @param project the project whose share of `refs` the batch uses */
   constructor(refs: SharedLimit, project: string) {
     this.#refs = refs;
     this.#project = project;
@@ -176,15 +176,15 @@ export class LineNames {
   }
 
   /**
-   * The spec of the job, as far as the ids of other lines are known.
-   * @throws Rejection `dependencyRefused`; `invalidRequest` when two names refer to one job
+   * Returns the spec of the job, with the ids of other lines as far as they are known.
+   * @throws Rejection `dependencyRefused`; `invalidRequest` if two names refer to one job
    */
   specOf(line: BatchLineSpec): JobSpec {
     this.check(line, null);
     return resolveLine(line, (name) => (this.#lines.get(name) as NamedLine).id);
   }
 
-  /** No further names are looked up after this. */
+  /** Returns the batch's share of `refs`. No names are looked up after this. */
   release(): void {
     this.#refs.release(this.#project, this.#lines.size);
     this.#lines.clear();

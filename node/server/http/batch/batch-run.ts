@@ -15,13 +15,18 @@ import { type ChunkLine, type LineNames, type NamedLine, settleLine, submitChunk
 import { type BatchText, type LineError, splitBatch } from './batch-splitter.ts';
 import { type AnswerMemory, UnreadAnswers } from './unread-answers.ts';
 
-/** Chunks of one batch that are being submitted or wait for that: enough to keep the log busy while it is read. */
+/**
+ * The maximum number of undecided chunks of one batch, which is enough to keep the log busy while the batch is read.
+ */
 const CHUNKS_IN_FLIGHT = 4;
 /** Without room for further answers, a batch ends when its client reads nothing for this long. */
 const UNREAD_MS = 20_000;
 
 export interface BatchDependencies {
-  /** @param line counted from 1, over all requests of the batch */
+  /**
+   * Returns the identity of a line.
+   * @param line the number of the line, counted from 1 over all requests of the batch
+   */
   readonly identify: (line: number) => LineIdentity;
   readonly names: LineNames;
   readonly answerMemory: AnswerMemory;
@@ -61,7 +66,7 @@ export async function* runBatch(
   const answers: Promise<Uint8Array>[] = [];
   const unread = new UnreadAnswers(dependencies.answerMemory);
   let chunk: ChunkLine[] = [];
-  /** Settles when all that was proposed has its outcome. */
+  /** Settles when every proposed line has its outcome. */
   let decided: Promise<unknown> = Promise.resolve();
   let jobs = options.from - 1;
   let inFlight = 0;
@@ -186,7 +191,10 @@ const UNREAD: LineError = {
     'the client has not read the responses, and this node has no memory for more; this job and the following ones were not submitted: read while sending, or send smaller batches',
 };
 
-/** The name of an invalid line is kept too, so that lines that refer to it are refused with the reason. */
+/**
+ * Parses and checks a line. The name of an invalid line is kept too, so that lines that refer to it are refused with
+ * the reason.
+ */
 function readLine(text: BatchText, names: LineNames, identity: LineIdentity): ChunkLine {
   if (typeof text !== 'string') return refusedLine(identity, null, problemOfLineError(text));
   let name: NamedLine | null = null;
@@ -245,7 +253,7 @@ function answerOf(lines: readonly ChunkLine[], { onAnswered }: BatchDependencies
   return text;
 }
 
-/** The last line of a batch whose reading failed. */
+/** Formats the answer to a refused line, which is also the form of the last line of a batch whose reading failed. */
 export function errorLine(problem: Problem): string {
   return `${JSON.stringify({ error: problem })}\n`;
 }

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 
-/** Text in place of a job. After `broken` the rest of the batch cannot be split any more. */
+/** Why a part of the batch is not the text of a job. After `broken`, the rest of the batch cannot be split. */
 export type LineError =
   | { readonly kind: 'oversized' }
   | { readonly kind: 'notUtf8' }
@@ -10,14 +10,17 @@ export type LineError =
 export type BatchText = string | LineError;
 
 /**
- * Splits the bytes of a batch into the texts of its jobs. It keeps at most one chunk and one unfinished job.
- * `next` is called until it gives null before more is pushed.
+ * Splits the bytes of a batch into the texts of its jobs. It keeps at most one chunk and one unfinished job, so the
+ * caller must call `next` until it returns null before pushing more.
  */
 export interface BatchSplitter {
   push(chunk: Buffer): void;
   end(): void;
   next(): BatchText | null;
 }
+
+/** The pieces of an unfinished text are joined when there are more than this many. */
+const MAX_PIECES = 64;
 
 const OVERSIZED: LineError = { kind: 'oversized' };
 const NOT_UTF8: LineError = { kind: 'notUtf8' };
@@ -47,7 +50,7 @@ export function splitBatch(maxTextBytes: number): BatchSplitter {
   };
 }
 
-/** NDJSON. Blank lines are ignored. */
+/** Splits NDJSON. Blank lines are ignored. */
 function splitLines(maxTextBytes: number): BatchSplitter {
   const unfinished = new Unfinished(maxTextBytes);
   // Whole lines of one chunk are decoded at once and sliced: a call of the decoder for each line costs more.
@@ -116,8 +119,8 @@ function splitLines(maxTextBytes: number): BatchSplitter {
 }
 
 /**
- * One JSON array; its bracket is the first byte. Only strings and nesting are followed, to find the commas between
- * elements; the parser validates each element.
+ * Splits one JSON array, whose bracket is the first byte. Only strings and nesting are followed, to find the commas
+ * between elements; the parser validates each element.
  */
 function splitArray(maxTextBytes: number): BatchSplitter {
   const unfinished = new Unfinished(maxTextBytes);
@@ -135,7 +138,7 @@ function splitArray(maxTextBytes: number): BatchSplitter {
     return { kind: 'broken', detail };
   }
 
-  /** The index of the comma or bracket that ends the current element, or the length of the chunk. */
+  /** Returns the index of the comma or bracket that ends the current element, or the length of the chunk. */
   function findEnd(): number {
     for (let index = at; index < chunk.length; index += 1) {
       const byte = chunk[index];
@@ -223,7 +226,7 @@ class Unfinished {
     if (this.#bytes > this.#maxBytes) this.#pieces = [];
     else this.#pieces.push(piece);
     // A client that sends single bytes must not create one buffer for each.
-    if (this.#pieces.length > 64) this.#pieces = [Buffer.concat(this.#pieces)];
+    if (this.#pieces.length > MAX_PIECES) this.#pieces = [Buffer.concat(this.#pieces)];
   }
 
   finish(last: Buffer): BatchText {

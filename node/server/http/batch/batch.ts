@@ -21,8 +21,8 @@ import { type BatchDependencies, errorLine, runBatch } from './batch-run.ts';
 import { AnswerMemory } from './unread-answers.ts';
 
 /**
- * Jobs that all batches submit at the same time: enough to keep the log busy, and few enough not to delay other
- * requests.
+ * The number of jobs that all batches together submit at the same time. It is enough to keep the log busy, and few
+ * enough not to delay other requests.
  */
 const JOBS_IN_FLIGHT = 2 * LIMITS.batchChunkJobs;
 
@@ -32,7 +32,9 @@ export interface BatchRouteDependencies {
   readonly metrics: HttpMetrics;
 }
 
-/** Answers while it reads: one line for each job, accepted or refused, in order. */
+/**
+ * Returns the route for batches, which answers while it reads: one line for each job, accepted or refused, in order.
+ */
 export function batchRoutes(dependencies: BatchRouteDependencies): readonly Route[] {
   const batches = new SharedLimit('batchesInFlight');
   const refs = new SharedLimit('batchRefs');
@@ -60,7 +62,10 @@ interface BatchParts {
 /** How long line ids are derived from the same base: ids sort by the time at which a job was submitted. */
 const BASE_MS = 1000;
 
-/** Under an idempotency key each line has the same id, however often it is sent. */
+/**
+ * Returns the function that gives lines their ids. Under an idempotency key, each line has the same id however often it
+ * is sent.
+ */
 async function identifierOf(
   { headers, identity }: Pick<RouteInput<unknown, unknown, unknown>, 'headers' | 'identity'>,
   core: Core,
@@ -71,7 +76,7 @@ async function identifierOf(
   return (line) => ({ id: lineId(base, line), batch: { key, line, base } });
 }
 
-/** Neighbouring ids, so that an entry of the audit log names many jobs by the first and the last. */
+/** Gives lines consecutive ids, so that an entry of the audit log can name many jobs by the first and the last. */
 function countIds(): BatchDependencies['identify'] {
   let base = batchBase(newId() as JobId);
   let since = Date.now();

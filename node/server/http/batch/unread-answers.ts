@@ -16,7 +16,7 @@ export class AnswerMemory {
     return this.#used >= this.#limit;
   }
 
-  /** @param bytes negative when they are free again */
+  /** @param bytes the number of bytes, which is negative when they are freed */
   use(bytes: number): void {
     this.#used += bytes;
   }

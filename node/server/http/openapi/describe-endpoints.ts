@@ -15,13 +15,16 @@ export interface OpenApi {
 
 const PROBLEM: ResponseDoc = { description: 'A problem.', mediaType: 'application/problem+json', schema: problem };
 
-/** The rest of a path with its slashes. OpenAPI has no such parameter, so it gets a name like the others. */
+/**
+ * The parameter for the rest of a path with its slashes. OpenAPI has no such parameter, so it gets a name like the
+ * others.
+ */
 const REST = '*';
 const REST_NAME = 'path';
 
 /**
- * The OpenAPI 3.1 document, derived from the definitions of the endpoints. In a generated client, the tags name the
- * classes, and the names of the endpoints their methods.
+ * Returns the OpenAPI 3.1 document, which is derived from the definitions of the endpoints. In a generated client, the
+ * tags name the classes, and the names of the endpoints name their methods.
  */
 export function describeEndpoints(endpoints: readonly NamedEndpoint[], version: string): OpenApi {
   const schemas = new NamedSchemas();
@@ -44,7 +47,7 @@ export function describeEndpoints(endpoints: readonly NamedEndpoint[], version: 
   };
 }
 
-/** The resource with which the path begins. The few paths without a version are about the node. */
+/** Returns the resource with which the path begins. The few paths without a version are about the node. */
 function tagOf({ path }: NamedEndpoint): string {
   return /^\/v1\/([^/]+)/.exec(path)?.[1] ?? 'node';
 }
@@ -57,7 +60,7 @@ function operation(described: NamedEndpoint): object {
     tags: [tagOf(described)],
     security: scope === 'public' ? [] : [{ bearer: [] }],
     ...(scope !== 'public' && { 'x-scope': scope }),
-    // With this, openapi-generator passes optional parameters by name, so a new one does not break its callers.
+    // This extension makes openapi-generator pass optional parameters by name, so a new one does not break its callers.
     'x-group-parameters': true,
     parameters: [
       ...parameters('path', described.params),
@@ -115,7 +118,10 @@ function response(doc: ResponseDoc, place: string, schemas: NamedSchemas): objec
   return { description, content: { ...contentOf([mediaType ?? 'application/json'], schema), ...other } };
 }
 
-/** Content without a schema is text or bytes. Generated clients would parse it as JSON if it had no type. */
+/**
+ * Describes the content for each media type. Content without a schema is text or bytes, which generated clients would
+ * parse as JSON if it had no type.
+ */
 function contentOf(types: readonly string[], schema: JsonSchema | undefined): object {
   const plain = (type: string): JsonSchema => ({
     type: 'string',

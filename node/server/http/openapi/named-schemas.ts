@@ -4,7 +4,7 @@ import { type Direction, type JsonSchema, portableSchema } from './portable-sche
 /** What stays the same while the parts of one schema are named. */
 interface Source {
   readonly direction: Direction;
-  /** The schemas with an id that it refers to. */
+  /** The schemas with an id to which the schema refers. */
   readonly definitions: Readonly<Record<string, JsonSchema>>;
 }
 
@@ -69,7 +69,10 @@ export class NamedSchemas {
   }
 }
 
-/** A value that may also be null needs no class of its own. */
+/**
+ * Returns whether a schema has several alternatives other than null. A value that may be null needs no class of its
+ * own.
+ */
 function isUnion({ anyOf = [] }: JsonSchema): boolean {
   return anyOf.filter(({ type }) => type !== 'null').length > 1;
 }

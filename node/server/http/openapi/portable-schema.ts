@@ -23,8 +23,8 @@ export function portableSchema(schema: z.core.$ZodType, direction: Direction): J
 }
 
 /**
- * Java clients send an empty list for each optional one, unless it may be null. An empty list often has a meaning of its
- * own: with `retry.on`, it would turn retries off.
+ * Lets the optional lists of an object be null, because Java clients otherwise send an empty list for each. An empty
+ * list often has a meaning of its own: with `retry.on`, it would turn retries off.
  */
 function allowNullLists(object: z.ZodObject, { properties = {} }: JsonSchema): void {
   for (const [name, property] of Object.entries(properties)) {
@@ -32,7 +32,9 @@ function allowNullLists(object: z.ZodObject, { properties = {} }: JsonSchema): v
   }
 }
 
-/** A query has only text, so its numbers and lists are parsed first. Clients need the type of the result. */
+/**
+ * Describes a number or list in a query by its parsed type, which is what clients need, although a query has only text.
+ */
 function describeParsedParameter({ in: given, out: parsed }: z.ZodPipe, json: JsonSchema): void {
   const isNumber = given instanceof z.ZodNumber && given.def.coerce === true;
   if (!isNumber && !(parsed instanceof z.ZodArray)) return;

@@ -5,20 +5,24 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { Route } from './route.ts';
 
+/** The class of a request, which decides the limit that it counts towards. */
 export type Group = 'withToken' | 'publicWrite' | 'publicRead' | 'hosted';
 
 /** A request in flight. */
 export interface Admitted {
   readonly group: Group;
-  /** Counts it for the project of its token, once that is known. @throws Rejection `tooManyRequests` */
+  /**
+   * Counts the request for the project of its token, once that is known.
+   * @throws Rejection `tooManyRequests`
+   */
   chargeTo(identity: Identity): void;
-  /** To be called when the request ends. */
+  /** Stops counting the request. Call it when the request ends. */
   leave(): void;
 }
 
 /**
- * Counts the requests in flight and limits them. Those that need no token have a limit of their own: otherwise anyone
- * could keep out all others with requests that never end.
+ * Counts the requests in flight and limits them. Requests that need no token have a limit of their own: otherwise
+ * anyone could keep out all others with requests that never end.
  */
 export class Admission {
   readonly #inFlight = { withToken: 0, publicWrite: 0, publicRead: 0, hosted: 0 };
@@ -51,7 +55,11 @@ export class Admission {
     };
   }
 
-  /** Requests for the health of the node are always answered. @throws Rejection `tooManyRequests`; `stopping` */
+  /**
+   * Refuses a request while the node stops or has too many writes without a token. Public reads, such as those of the
+   * node's health, are always answered.
+   * @throws Rejection `tooManyRequests`; `stopping`
+   */
   check(group: Group, stopping: Fault | null): void {
     if (group === 'publicRead') return;
     if (stopping !== null) throw stopping;

@@ -64,8 +64,9 @@ export async function sendAnswer(response: ServerResponse, answer: Answer, conte
 }
 
 /**
- * Other clients accept gzip too, but are usually close to the cluster, where it costs more than it saves. Answers to
- * changes may contain a new token, which their compressed length could reveal.
+ * Returns whether a request is a browser's GET that accepts gzip. Other clients accept gzip too, but are usually close
+ * to the cluster, where it costs more than it saves. Answers to changes are not compressed, because they may contain a
+ * new token, which their compressed length could reveal.
  */
 function isReadByBrowser({ method, headers }: IncomingMessage): boolean {
   if (method !== 'GET' || (headers.cookie ?? headers['sec-fetch-site']) === undefined) return false;
@@ -85,12 +86,15 @@ async function sendCompressed(
   response.end(bytes);
 }
 
-/** Other statuses never have a body, or answer HEAD with the length of the GET response. */
+/**
+ * Returns the length header for an empty 201 or 202. Other statuses never have a body, or answer HEAD with the length
+ * of the GET response.
+ */
 function emptyBodyHeaders(status: number): Headers {
   return status === 201 || status === 202 ? { 'content-length': '0' } : {};
 }
 
-/** Also sends problems. */
+/** Sends a value, such as a problem, as uncompressed JSON. */
 export function sendText(
   response: ServerResponse,
   status: number,

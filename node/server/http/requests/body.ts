@@ -6,13 +6,13 @@ import { HttpError } from './problem.ts';
 
 /** A request is ended when nothing of its body arrives for this long. */
 const BODY_IDLE_MS = 60_000;
-/** A body that is read as a whole has to be complete by then. */
+/** A body that is read as a whole must be complete within this time. */
 const BODY_TOTAL_MS = 60_000;
 
 /** The type that curl sends with `-d` by default. */
 const CURL_DEFAULT = 'application/x-www-form-urlencoded';
 
-/** The media type without its parameters, in lower case; null when the client named none. */
+/** Returns the media type in lower case and without its parameters, or null if the client named none. */
 export function mediaType(raw: IncomingMessage): string | null {
   const header = raw.headers['content-type'];
   if (header === undefined) return null;
@@ -49,8 +49,8 @@ function acceptedTypes(rule: BodyRule): { readonly types: readonly string[]; rea
 }
 
 /**
- * The whole body as text.
- * @throws Rejection `tooLarge`, `invalidRequest` when it is not text; Fault `timedOut` when it does not arrive
+ * Reads the whole body as text.
+ * @throws Rejection `tooLarge`, `invalidRequest` if it is not text; Fault `timedOut` if it does not arrive
  */
 export async function readText(
   raw: IncomingMessage,
@@ -59,7 +59,10 @@ export async function readText(
   return decodeText(await readBytes(raw, limit), 'the body');
 }
 
-/** The whole body. @throws Rejection `tooLarge`; Fault `timedOut` when it does not arrive */
+/**
+ * Reads the whole body.
+ * @throws Rejection `tooLarge`; Fault `timedOut` if it does not arrive
+ */
 export async function readBytes(
   raw: IncomingMessage,
   limit: { readonly name: string; readonly value: number },
@@ -92,9 +95,9 @@ function tooLarge(limit: { readonly name: string; readonly value: number }): Rej
 }
 
 /**
- * The body as it arrives. When the loop is left early, the rest is discarded: many clients read the answer only after
- * they have sent everything.
- * @throws Fault `timedOut` when nothing arrives for a while; the request's own error when the client is gone
+ * Yields the body as it arrives. When the loop is left early, the rest is discarded, because many clients read the
+ * answer only after they have sent everything.
+ * @throws Fault `timedOut` if nothing arrives for a while; the request's own error if the client is gone
  */
 export async function* readChunks(raw: IncomingMessage, idleMs: number = BODY_IDLE_MS): AsyncGenerator<Buffer, void> {
   const iterator = raw.iterator({ destroyOnReturn: false }) as AsyncIterator<Buffer>;

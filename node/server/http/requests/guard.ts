@@ -22,17 +22,17 @@ export type GuardedRequest = Pick<IncomingMessage, 'method' | 'headers' | 'rawHe
 export interface GuardOptions {
   readonly boundHost: string;
   readonly boundPort: number;
-  /** NAME, for any port, or NAME:PORT. */
+  /** Further hosts, each as NAME for any port, or as NAME:PORT. */
   readonly allowedHosts: readonly string[];
   /** The URLs that administrators have given to the workers of pools. Their hosts are allowed too. */
   readonly poolUrls?: (() => Iterable<string>) | undefined;
   /** Origins whose pages may send writes, as `https://jobs.example`. */
   readonly allowedOrigins: ReadonlySet<string>;
-  /** Null for a node without a certificate. The names in a certificate are allowed too. */
+  /** The node's certificate, whose names are allowed too, or null if it has none. */
   readonly secure: Pick<SecureConnections, 'isValidFor'> | null;
 }
 
-/** A client leaves them out of the Host header. */
+/** The ports that a client leaves out of the Host header. */
 const DEFAULT_PORTS = { http: 80, https: 443 } as const;
 const SAFE_METHODS = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
 export const WILDCARDS = new Set(['0.0.0.0', '::']);
@@ -60,7 +60,7 @@ export function createGuard(options: GuardOptions): Guard {
     if (anyPort.has(name)) return true;
     const bare = name.replace(/^\[(.*)\]$/, '$1');
     if ((addressesAllowed && isIP(bare) !== 0) || options.secure?.isValidFor(bare) === true) return true;
-    // They are kept, so that only the first request for a host searches the pools.
+    // The hosts of pools are kept, so that only the first request for a host searches the pools.
     for (const url of options.poolUrls?.() ?? []) if (URL.canParse(url)) anyPort.add(new URL(url).hostname);
     return anyPort.has(name);
   }
@@ -70,7 +70,7 @@ export function createGuard(options: GuardOptions): Guard {
       if (options.secure !== null && crossesNetworkInClear(socket)) {
         throw new HttpError('badHttp', 'this node serves HTTPS: use https:// instead of http://');
       }
-      if (hostHeaders(rawHeaders) > 1) {
+      if (countHostHeaders(rawHeaders) > 1) {
         throw new Rejection('invalidRequest', 'the request has more than one Host header', { field: 'Host' });
       }
       const host = headers.host?.toLowerCase() ?? '';
@@ -88,14 +88,20 @@ export function createGuard(options: GuardOptions): Guard {
   };
 }
 
-/** @param rawHeaders alternating names and values */
-function hostHeaders(rawHeaders: readonly string[]): number {
+/**
+ * Counts the Host headers of a request.
+ * @param rawHeaders alternating names and values
+ */
+function countHostHeaders(rawHeaders: readonly string[]): number {
   let count = 0;
   for (let at = 0; at < rawHeaders.length; at += 2) if (rawHeaders[at]?.toLowerCase() === 'host') count += 1;
   return count;
 }
 
-/** For any method, and whatever origins are allowed. @throws Rejection `forbidden` */
+/**
+ * Refuses a request from a page of another origin, whatever its method and whichever origins are allowed.
+ * @throws Rejection `forbidden`
+ */
 export function expectOwnOrigin(headers: IncomingHttpHeaders): void {
   checkOrigin(headers, headers.host?.toLowerCase() ?? '');
 }
@@ -114,7 +120,7 @@ function checkOrigin(headers: IncomingHttpHeaders, host: string): void {
   }
 }
 
-/** Null for the origin `null` and for anything that is not a plain web origin. */
+/** Returns the host of an origin, or null for the origin `null` and for anything that is not a plain web origin. */
 function originHost(origin: string): string | null {
   const match = /^https?:\/\/([^/]+)$/.exec(origin.toLowerCase());
   return match?.[1] ?? null;

@@ -5,7 +5,10 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Idempotency } from '../../../../src/state/index.ts';
 
-/** @returns null when there is none. @throws Rejection `invalidRequest` */
+/**
+ * Returns the request's idempotency key, or null if it has none.
+ * @throws Rejection `invalidRequest`
+ */
 export function readIdempotencyKey(headers: IncomingHttpHeaders): string | null {
   const given = headers['idempotency-key'];
   if (given === undefined) return null;
@@ -21,13 +24,18 @@ export function readIdempotencyKey(headers: IncomingHttpHeaders): string | null 
   );
 }
 
-/** Distinguishes a repetition of this request from another request with the same key. */
+/**
+ * Returns the request's key with a hash of its body, which distinguishes a repetition from another request with the
+ * same key. Returns null without a key.
+ */
 export function idempotencyOf(headers: IncomingHttpHeaders, body: unknown): Idempotency | null {
   const given = readIdempotencyKey(headers);
   return given === null ? null : { key: given, bodyHash: hash('sha256', canonicalJson(body)) };
 }
 
-/** JSON with the keys of every object in order, so that equal values have equal texts. For plain data only. */
+/**
+ * Returns JSON with the keys of every object sorted, so that equal values have equal texts. Accepts only plain data.
+ */
 export function canonicalJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonicalJson).join(',')}]`;
   if (typeof value === 'object' && value !== null) {

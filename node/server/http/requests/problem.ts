@@ -106,8 +106,8 @@ export function problem(
 }
 
 /**
- * The problem that the client gets for an error. An unexpected error is `internal`; the log has it under the request's
- * id.
+ * Returns the problem that the client gets for an error. An unexpected error is `internal`, and the log has it under
+ * the request's id.
  */
 export function problemOf(error: unknown, requestId: string): Problem {
   if (error instanceof Rejection) return problem(error.code, error.message, error.details);
@@ -117,7 +117,7 @@ export function problemOf(error: unknown, requestId: string): Problem {
   return problem('internal', `internal error; for details, search the log of this node for request ${requestId}`);
 }
 
-/** The headers of an error, in addition to those of every answer. */
+/** Returns the headers for an error, which are added to those of every answer. */
 export function problemHeaders(error: unknown, problem: Problem): Record<string, string> {
   const headers: Record<string, string> = { 'content-type': 'application/problem+json' };
   if (error instanceof HttpError) Object.assign(headers, error.headers);

@@ -9,7 +9,7 @@ import { plainAddress } from '../../../platform/net/address.ts';
 import type { RefusedRequest } from '../../identity/access-notes.ts';
 import type { Route } from './route.ts';
 
-/** The audit entry for a failed request; null unless it was refused for lack of permission. */
+/** Returns the audit entry for a failed request, or null unless it was refused for lack of permission. */
 export function refusedRequest(
   error: unknown,
   { method, path, name }: Pick<Route, 'method' | 'path' | 'name'>,
@@ -31,7 +31,10 @@ export function refusedRequest(
   };
 }
 
-/** The further entry for a job that its caller could have submitted without privileges; null for other refusals. */
+/**
+ * Returns the additional audit entry for a job that its caller could have submitted without privileges, or null for
+ * other refusals.
+ */
 export function refusedPrivileges(
   { code, field }: Refusal,
   spec: JobSpec,
@@ -45,8 +48,8 @@ export function refusedPrivileges(
 }
 
 /**
- * The singular of the word before the first parameter, or of the first word, as `job` in `/v1/jobs/:id/logs`. A path that
- * has only parameters after its prefix gets `*`.
+ * Returns the singular of the word before the first parameter, or of the first word, such as `job` for
+ * `/v1/jobs/:id/logs`. A path that has only parameters after its prefix gets `*`.
  */
 function kindIn(path: string): string {
   const [, , ...words] = path.split('/');

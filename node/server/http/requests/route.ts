@@ -40,38 +40,51 @@ export type Answer<Body = unknown> =
 /** An endpoint with its handler. */
 export type Route = Endpoint & {
   handle(input: RouteInput<unknown, unknown, unknown>): Promise<Answer>;
-  /** As in `NamedEndpoint`. Absent for the routes of other protocols. */
+  /** The name of the endpoint, as in `NamedEndpoint`. Routes of other protocols have none. */
   readonly name?: string;
-  /** Absent for the job API. */
+  /** The protocol of another system to which the route belongs. Routes of the job API have none. */
   readonly protocol?: RouteProtocol;
-  /** A member that has lost the quorum serves it too. `needsQuorum` has the rule for other routes. */
+  /** If set, a member that has lost the quorum serves the route too. `needsQuorum` has the rule for other routes. */
   readonly quorum?: 'optional';
 };
 
 /** How clients of another system send their token and read errors. */
 export interface RouteProtocol {
   /**
-   * For the protocol of hosted runners, whose requests have a limit of their own (`hostedRequests`): whose share of
-   * it the token in the headers uses. Null: they have no valid one, and the request counts as one without a token.
+   * Returns whose share of `hostedRequests` the token in the headers uses. Only the protocol of hosted runners, whose
+   * requests have that limit of their own, defines this. Returns null if the headers have no valid token, and the
+   * request then counts as one without a token.
    */
   hostedHolder?(headers: IncomingHttpHeaders): string | null;
-  /** For routes whose handlers find the tokens: checks them again while a request is open. @throws Rejection */
+  /**
+   * Checks the tokens again while a request is open, for routes whose handlers find the tokens themselves.
+   * @throws Rejection
+   */
   checkTokens?(headers: IncomingHttpHeaders): Promise<void>;
-  /** The token in the Authorization header; null when there is none. @throws Rejection `unauthenticated` */
+  /**
+   * Returns the token in the Authorization header, or null if there is none.
+   * @throws Rejection `unauthenticated`
+   */
   tokenOf(authorization: string | undefined): string | null;
-  /** @param problem what a client of the job API gets for the error */
+  /**
+   * Returns the answer that this protocol's clients expect for an error.
+   * @param problem what a client of the job API gets for the error
+   */
   errorAnswer(error: unknown, problem: Problem): ErrorAnswer;
 }
 
 export interface ErrorAnswer {
   readonly status: number;
-  /** In addition to those of the job API, or instead of them. */
+  /** Headers that add to those of the job API, or replace them. */
   readonly headers: Headers;
-  /** Sent as JSON. */
+  /** The body, which is sent as JSON. */
   readonly body: unknown;
 }
 
-/** Without a quorum, a member serves only what is needed to diagnose that, and reads that accept an old state. */
+/**
+ * Returns whether a request is refused without a quorum. A member then serves only what is needed to diagnose the loss,
+ * and reads that accept an old state.
+ */
 export function needsQuorum({ quorum, protocol, scope, method }: Route, query: unknown): boolean {
   if (quorum === 'optional') return false;
   if (protocol !== undefined) return true;
@@ -100,7 +113,10 @@ export function json<Body>(body: Body): Answer<Body> {
   return { kind: 'json', status: 200, body };
 }
 
-/** The token in an Authorization header; null when the client sent no credentials. @throws Rejection `unauthenticated` */
+/**
+ * Returns the token in an Authorization header, or null if the client sent no credentials.
+ * @throws Rejection `unauthenticated`
+ */
 export function readBearerToken(header: string | undefined): string | null {
   if (header === undefined) return null;
   const match = header.length <= AUTHORIZATION_LENGTH ? /^Bearer +(\S+)$/i.exec(header) : null;
@@ -110,7 +126,8 @@ export function readBearerToken(header: string | undefined): string | null {
 }
 
 /**
- * Like `readBearerToken`, and also accepts basic authentication with any user name and the token as the password.
+ * Returns the token as `readBearerToken` does, but also accepts basic authentication with any user name and the token
+ * as the password.
  * @throws Rejection `unauthenticated`
  */
 export function readTokenOrPassword(header: string | undefined): string | null {

@@ -44,7 +44,7 @@ export class SecureConnections {
     return found !== undefined;
   }
 
-  /** Called once, before the server listens. */
+  /** Makes the server accept HTTPS. Call it once, before the server listens. */
   serve(server: Server): void {
     const [serveHttp] = server.listeners('connection');
     assert(serveHttp !== undefined, 'an HTTP server serves its connections by a listener');
@@ -53,7 +53,7 @@ export class SecureConnections {
     this.#tls.on('secureConnection', (socket) => serveHttp.call(server, socket));
   }
 
-  /** Reads the files again now. */
+  /** Reads the files of the certificate again now. */
   review(): Promise<void> {
     return this.#watch.review();
   }

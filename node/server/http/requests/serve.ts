@@ -49,7 +49,7 @@ export interface ServeDependencies {
   readonly core: Core;
   readonly metrics: HttpMetrics;
   readonly logger: HttpLogger;
-  /** Made once the bound port is known. */
+  /** Returns the guard, which is created once the bound port is known. */
   readonly guard: () => Guard;
   /** How requests without a token are treated: the cluster may accept them only on loopback. */
   readonly anonymous: 'asConfigured' | 'refused';
@@ -64,8 +64,8 @@ export const DENIED_GRACE_MS = 2_000;
 const INTERRUPTED = 'this node lost contact with a majority of the voters; the request may or may not take effect';
 
 /**
- * Serves every request in the same steps: guard, quorum, token, input, handler, answer. It ends with its token, and when
- * this member loses the quorum.
+ * Serves every request in the same steps: guard, quorum, token, input, handler, answer. A request is ended when its
+ * token ends, and when this member loses the quorum.
  */
 export class Serving {
   readonly #dependencies: ServeDependencies;
@@ -87,7 +87,7 @@ export class Serving {
     for (const controller of this.#open) controller.abort(this.#stopping);
   }
 
-  /** Never rejects. Resolves when the answer is written. */
+  /** Serves one request, and resolves when the answer is written. Never rejects. */
   async serve(route: Route, exchange: Exchange): Promise<void> {
     const startedAt = performance.now();
     const { raw, response } = exchange;
@@ -170,7 +170,9 @@ export class Serving {
     sendText(response, status, all, this.#dependencies.core.appliedIndex(), body);
   }
 
-  /** For paths that are not in the table: checks the guard, then refuses with the given error. */
+  /**
+   * Refuses a request for a path that is not in the table: with the guard's error if it has one, or else with `error`.
+   */
   refuseUnknown(error: Error, exchange: Exchange, protocol: RouteProtocol | undefined): void {
     const { raw, response } = exchange;
     response.once('close', () => {
@@ -190,13 +192,17 @@ export class Serving {
     if (loss !== null && needsQuorum(route, query)) throw loss;
   }
 
-  /** @param before the access of the calling job when the request began */
+  /**
+   * Repeats the checks of an open request.
+   * @param before the access of the calling job when the request began
+   */
   async #authorizeAgain(route: Route, { raw, response, query }: Exchange, before: Identity['access']): Promise<void> {
     this.#expectQuorum(route, query);
     await route.protocol?.checkTokens?.(raw.headers);
     const identity = await this.#authenticate(route, raw);
     expectScope(route, identity);
-    // The job may still be allowed to read this. Clients connect again, and then that is checked.
+    // The job may still be allowed to read this without its access to the project. The client connects again, and that
+    // is checked then.
     if (route.method === 'GET' && before?.state === 'granted' && identity.access?.state === 'ended') response.destroy();
   }
 
@@ -226,7 +232,10 @@ export class Serving {
     return this.#dependencies.core.tokens.authenticate(token);
   }
 
-  /** The token of a job is valid only for what belongs to that job, whatever its scopes allow. */
+  /**
+   * Checks that a job's token is used only for what belongs to that job, whatever its scopes allow. Returns the
+   * identity under which the request acts.
+   */
   async #checkOwn({ own, scope }: Route, identity: Identity, params: unknown): Promise<Identity> {
     if (own === 'handler' || own === 'project' || scope === 'anyToken') return identity;
     const { jobTokenAccess } = this.#dependencies.core;
@@ -235,7 +244,10 @@ export class Serving {
     return await jobTokenAccess.identityFor(identity, named);
   }
 
-  /** A token that is limited to projects needs the scope in the project of the object in the path. */
+  /**
+   * Checks that a token that is limited to projects has the scope in the project of the object in the path. Returns
+   * null if there is nothing to check.
+   */
   #checkProject(route: Route, identity: Identity, params: unknown): Promise<void> | null {
     const { scope } = route;
     if (scope === 'public' || scope === 'anyToken' || allows(identity.scopes, scope)) return null;
@@ -283,7 +295,7 @@ function namedBy(own: 'new' | 'job' | 'group', params: unknown): Named {
 
 type ProjectRule = 'job' | 'group' | 'each';
 
-/** Null: the scope is needed in the whole cluster. */
+/** Returns how the project of a request is found, or null if the scope is needed in the whole cluster. */
 function projectRuleOf({ own, project }: Pick<Route, 'own' | 'project'>): ProjectRule | null {
   if (project !== undefined) return project;
   if (own === 'new' || own === 'project') return 'each';
@@ -312,7 +324,10 @@ function checkQuery(route: Route, { raw, query }: Exchange, identity: Identity):
   throw new Rejection('unknownField', `there is no parameter ${unknownField}`, { field: unknownField });
 }
 
-/** The router leaves a value encoded if it cannot decode it, which would silently make it another value. */
+/**
+ * Refuses a query that is not UTF-8. The router leaves a value encoded if it cannot decode it, which would silently
+ * make it another value.
+ */
 function expectUtf8Query(url: string): void {
   if (!url.includes('%')) return;
   for (const [escapes] of url.matchAll(/(?:%[0-9a-f]{2})+/gi)) {
@@ -335,7 +350,7 @@ async function bodyOf(route: Route, raw: IncomingMessage, identity: Identity): P
   return rule.check === undefined ? checkInput(rule.schema, value) : rule.check(value);
 }
 
-/** Some clients send `{}` with every POST. */
+/** Refuses a body, except for the `{}` that some clients send with every POST. */
 async function expectEmptyBody(raw: IncomingMessage): Promise<void> {
   const text = (await readText(raw, { name: 'bodyBytes', value: LIMITS.bodyBytes })).trim();
   if (text !== '' && text !== '{}') throw new Rejection('invalidRequest', 'this request must not have a body');
@@ -351,7 +366,7 @@ class LazyAbort {
     this.#open = open;
   }
 
-  /** Null: the request has not ended. */
+  /** Why the request has ended, or null if it has not. */
   get reason(): Rejection | Fault | null {
     return this.#reason;
   }
@@ -375,6 +390,7 @@ class LazyAbort {
 
 const CLIENT_GONE = new Rejection('invalidRequest', 'the client has disconnected');
 
+/** Closes the connection if the rest of the request's body does not arrive within `LINGER_MS`. */
 function linger(raw: IncomingMessage): void {
   const timer = setTimeout(() => {
     if (!raw.complete) raw.destroy();

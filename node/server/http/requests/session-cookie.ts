@@ -15,7 +15,7 @@ const PENDING = 'pending';
 const CIPHER = 'aes-256-gcm';
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
-/** The cookies of one name that are decrypted. A request without a token can have hundreds. */
+/** The maximum number of cookies of one name that are decrypted. A request without a token can have hundreds. */
 const TRIED_COOKIES = 8;
 
 type Request = Pick<IncomingMessage, 'headers' | 'socket'>;
@@ -25,17 +25,23 @@ export function isSessionKey(bearer: string | null): bearer is `${typeof KEY_STA
   return bearer?.startsWith(KEY_START) === true;
 }
 
-/** The token in the cookie of this key; null if there is none. @throws Rejection `forbidden` for another origin */
+/**
+ * Returns the token in the cookie of this key, or null if there is none.
+ * @throws Rejection `forbidden` for another origin
+ */
 export function tokenOfSession(key: string, headers: IncomingHttpHeaders): string | null {
   return readCookie(key, headers);
 }
 
-/** What `keepPendingLogin` has kept; null if there is nothing. @throws as `tokenOfSession` */
+/**
+ * Returns what `keepPendingLogin` has kept, or null if there is nothing.
+ * @throws as `tokenOfSession`
+ */
 export function pendingLoginOf(key: string, headers: IncomingHttpHeaders): string | null {
   return readCookie(`${PENDING} ${key}`, headers);
 }
 
-/** For the time in which the browser is at an identity provider. */
+/** Returns the header that makes the browser keep the state of a login while it is at an identity provider. */
 export function keepPendingLogin(request: Request, key: string, text: string): SetCookie {
   const { 'set-cookie': cookie } = keepToken(request, `${PENDING} ${key}`, text);
   return { 'set-cookie': `${cookie}; Max-Age=${LIMITS.loginWaitMs / 1000}` };
@@ -53,7 +59,7 @@ function readCookie(key: string, headers: IncomingHttpHeaders): string | null {
   return null;
 }
 
-/** The header that makes the browser keep the token until it is closed. */
+/** Returns the header that makes the browser keep the token until it is closed. */
 export function keepToken(request: Request, key: string, token: string): SetCookie {
   return { 'set-cookie': `${nameOf(key)}=${encrypt(key, token)}; ${attributesOf(request)}` };
 }
@@ -62,13 +68,15 @@ export function forgetToken(request: Request, key: string): SetCookie {
   return { 'set-cookie': `${nameOf(key)}=; Max-Age=0; ${attributesOf(request)}` };
 }
 
-/** Behind a proxy, only the Origin header shows that the browser uses HTTPS. */
+/** Returns the attributes of a cookie. Behind a proxy, only the Origin header shows that the browser uses HTTPS. */
 function attributesOf({ headers, socket }: Request): string {
   const isSecure = headers.origin?.startsWith('https:') ?? socket instanceof TLSSocket;
   return `Path=/v1; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`;
 }
 
-/** Each login has its own name, so clusters on one host do not replace each other's cookies. */
+/**
+ * Returns the name of a login's cookie. Each login has its own, so clusters on one host do not replace each other's.
+ */
 function nameOf(key: string): string {
   return `quorate-${derive('name', key).toString('hex', 0, 8)}`;
 }
@@ -91,6 +99,7 @@ function decrypt(key: string, value: string): string | null {
     cipher.setAuthTag(bytes.subarray(-TAG_BYTES));
     return Buffer.concat([cipher.update(bytes.subarray(NONCE_BYTES, -TAG_BYTES)), cipher.final()]).toString();
   } catch {
+    // The cookie was not encrypted with this key, or was changed.
     return null;
   }
 }

@@ -6,7 +6,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 
 interface Upgrade {
   readonly socket: Duplex;
-  /** What has arrived after the request. */
+  /** The bytes that have arrived after the request. */
   readonly head: Buffer;
   readonly response: ServerResponse;
 }
@@ -47,8 +47,8 @@ export function isUpgrade(request: IncomingMessage): boolean {
 }
 
 /**
- * For an accepted WebSocket that outlives its request: it no longer counts as a request in flight, and its owner checks
- * its credential and closes it.
+ * Ends the request of an accepted WebSocket that outlives it. The socket no longer counts as a request in flight, and
+ * its owner must check its credential and close it.
  */
 export function endRequest(request: IncomingMessage): void {
   const upgrade = upgrades.get(request);
@@ -57,7 +57,7 @@ export function endRequest(request: IncomingMessage): void {
   upgrade.response.emit('close');
 }
 
-/** The token that a web page puts among the subprotocols; null when there is none. */
+/** Returns the token that a web page has put among the subprotocols, or null if there is none. */
 export function tokenOfWebSocket(request: IncomingMessage): string | null {
   if (!upgrades.has(request)) return null;
   const token = subprotocolsOf(request).find((name) => name.startsWith(TOKEN_PROTOCOL_PREFIX));
@@ -77,7 +77,7 @@ export async function acceptWebSocket(
   if (upgrade === undefined) throw new Rejection('invalidRequest', 'this path must be opened as a WebSocket');
   if (!subprotocolsOf(request).includes(protocol))
     throw new Rejection('invalidRequest', `the WebSocket must have the subprotocol ${protocol}`);
-  // Loaded on first use, because most nodes never need it.
+  // The library is loaded on first use, because most nodes never need it.
   const { WebSocketServer } = await import('ws');
   const server = new WebSocketServer({
     noServer: true,

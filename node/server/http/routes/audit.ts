@@ -9,7 +9,7 @@ import type { Core } from '../../service/core.ts';
 import { handle, json, type Route } from '../requests/route.ts';
 import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
 
-/** What is recorded without a request to an endpoint. */
+/** The actions that are recorded without a request to an endpoint. */
 const OTHER_ACTIONS = [
   'connectToJob',
   'joinCluster',
@@ -39,7 +39,10 @@ export function auditRoutes(core: Core, followers: SharedLimit, endpoints: reado
   ];
 }
 
-/** The table of endpoints cannot refer to its own names, so their schema does not check this. */
+/**
+ * Refuses an unknown action. The schema cannot check this, because the table of endpoints cannot refer to its own
+ * names.
+ */
 function expectAction(action: string | undefined, actions: readonly string[]): void {
   if (action === undefined || actions.includes(action) || OF_OTHER_PROTOCOL.test(action)) return;
   const message = `action: must be one of ${actions.join(', ')}; or a route or a method of gRPC, as in "PUT /v2/*"`;

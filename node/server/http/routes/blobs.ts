@@ -87,7 +87,10 @@ function checkAnnounced(bytes: number): void {
   });
 }
 
-/** The whole blob, the requested range, or 304 for a client that has it. @throws HttpError `preconditionFailed` */
+/**
+ * Answers with the whole blob, the requested range, or 304 for a client that has it.
+ * @throws HttpError `preconditionFailed`
+ */
 export async function serveBlob(
   blobs: Pick<ServedBlobs, 'open'>,
   { size, ...name }: Digest,
@@ -118,10 +121,9 @@ export async function serveBlob(
 }
 
 /**
- * For blobs that once existed.
+ * Returns an error handler for blobs that once existed, which throws Rejection `gone` instead of `notFound`.
  * @param what names the missing content
  * @param advice says how to get it again
- * @throws Rejection `gone` instead of `notFound`
  */
 export function throwGone(what: string, advice?: string): (error: unknown) => never {
   return (error) => {
@@ -131,7 +133,10 @@ export function throwGone(what: string, advice?: string): (error: unknown) => ne
   };
 }
 
-/** Whether the client has this file already. @throws HttpError `preconditionFailed` */
+/**
+ * Returns whether the client has this file already.
+ * @throws HttpError `preconditionFailed`
+ */
 function isUnmodified(headers: IncomingHttpHeaders, etag: string): boolean {
   const precondition = checkPreconditions(headers, etag);
   if (precondition === 'failed') {
@@ -141,9 +146,9 @@ function isUnmodified(headers: IncomingHttpHeaders, etag: string): boolean {
 }
 
 /**
- * `If-Match` and `If-None-Match` (RFC 9110 §13) of a request that reads a file. Files have a strong entity tag and no
- * date of change, so the conditions with a date are ignored.
- * @param etag with its quotes
+ * Evaluates `If-Match` and `If-None-Match` (RFC 9110 §13) for a request that reads a file. Files have a strong entity
+ * tag and no date of change, so the conditions with a date are ignored.
+ * @param etag the file's tag, with its quotes
  */
 export function checkPreconditions(headers: IncomingHttpHeaders, etag: string): Precondition {
   const { 'if-match': match, 'if-none-match': noneMatch } = headers;
@@ -176,7 +181,7 @@ async function expectBlob(blobs: ServedBlobs, hash: string): Promise<{ readonly 
   return found;
 }
 
-/** The bytes are untrusted, so a browser may only save them. */
+/** Returns the headers of a blob. Its bytes are untrusted, so a browser may only save them. */
 function blobHeaders(name: BlobName): Headers & { readonly etag: string } {
   return {
     'content-type': 'application/octet-stream',
@@ -187,14 +192,14 @@ function blobHeaders(name: BlobName): Headers & { readonly etag: string } {
 }
 
 /**
- * The range to send. One that continues a download of another file, as `If-Range` shows, is ignored: the client then
- * gets the whole file instead of a part that does not fit.
+ * Returns the Range header, unless `If-Range` shows that it continues a download of another file. The client then gets
+ * the whole file instead of a part that does not fit.
  */
 function requestedRange({ range, 'if-range': ifRange }: IncomingHttpHeaders, etag: string): string | undefined {
   return ifRange === undefined || ifRange === etag ? range : undefined;
 }
 
-/** The Range header of RFC 9110 §14. Several ranges and other units are ignored, as it allows. */
+/** Parses the Range header of RFC 9110 §14. Several ranges and other units are ignored, as the RFC allows. */
 export function parseRange(header: string | undefined, size: number): ByteRange {
   const match = /^bytes=(\d{0,15})-(\d{0,15})$/.exec(header?.trim() ?? '');
   const [, first = '', last = ''] = match ?? [];

@@ -37,7 +37,7 @@ export function clusterRoutes(core: Core): readonly Route[] {
     handle(rotateClusterKey, async ({ identity }) => json(await core.cluster.rotateKey(identity))),
     handle(setVoterPolicy, async ({ body, identity }) => {
       const { voters = null, replaceDeadAfter = null, upgradeAfter, issuerUrl } = body;
-      // First, because only these can be refused.
+      // The issuer and the upgrade policy are set first, because only they can be refused.
       if (issuerUrl !== undefined) {
         const issuer = issuerUrl === null ? null : { url: issuerUrl, key: core.identities.createKey() };
         await core.state.propose(identity, { kind: 'setIssuerUrl', issuer }, () => undefined);
@@ -58,7 +58,7 @@ function changeMode(forced: boolean): ChangeMode {
   return forced ? 'force' : 'safely';
 }
 
-/** What monitoring systems and other tools ask of one node. */
+/** Returns the routes with which monitoring systems and other tools query one node. */
 export function healthRoutes({ core, registry, openApi }: HealthDependencies): readonly Route[] {
   return [
     handle(checkHealth, async () => ({

@@ -9,19 +9,22 @@ export type ConsoleBundle = Readonly<Record<string, string>>;
 
 type Files = ReadonlyMap<string, Buffer>;
 
-/** In a bundle of the program, it lies beside the folder of the modules. */
+/** The file with the console, which in a bundle of the program lies beside the folder of the modules. */
 export const CONSOLE_BUNDLE = 'console.json';
 
 export const INDEX = 'index.html';
 
-/** Null in a bundle of the program. */
+/** The root of the sources from which this node runs, or null in a bundle of the program. */
 const CHECKOUT = import.meta.filename.endsWith('.ts') ? join(import.meta.dirname, '../../../..') : null;
 
 const SOURCES = ['console', 'src'];
 
 const BUNDLER_OPTIONS = { timeoutMs: 120_000, outputBytes: 64 * 2 ** 20 } as const;
 
-/** Reads nothing until the first request. A node that runs from the sources bundles them, and again after a change. */
+/**
+ * The files of the console, which are loaded at the first request. A node that runs from the sources bundles them then,
+ * and again after a change.
+ */
 export class ConsoleFiles {
   readonly #checkout: string | null;
   #loaded: { readonly version: string; readonly files: Promise<Files> } | null = null;
@@ -30,7 +33,10 @@ export class ConsoleFiles {
     this.#checkout = checkout;
   }
 
-  /** @returns the file, compressed with gzip @throws a system error; the error of the bundler */
+  /**
+   * Returns a file, compressed with gzip, or undefined if there is none at this path.
+   * @throws a system error; the error of the bundler
+   */
   async read(path: string): Promise<Buffer | undefined> {
     const checkout = this.#checkout;
     // Only a new page looks for changes: its assets must be those that it names.
@@ -57,7 +63,7 @@ function decodeBundle(json: string): Files {
   return new Map(Object.entries(bundle).map(([path, text]) => [path, Buffer.from(text, 'base64')]));
 }
 
-/** The command line that is installed for jobs has none. */
+/** Reads the bundled console. The command line that is installed for jobs has none. */
 async function readBundle(): Promise<string> {
   const path = join(import.meta.dirname, '..', CONSOLE_BUNDLE);
   if (!existsSync(path)) throw new Rejection('notFound', 'this copy of the program has no console');
@@ -69,13 +75,15 @@ async function runBundler(checkout: string): Promise<string> {
   return await readTool([process.execPath, bundler], BUNDLER_OPTIONS);
 }
 
-/** The time of the last change. That of a folder changes when a file is added to it or removed. */
+/**
+ * Returns the times of the last changes to the sources. A folder's time changes when a file is added to it or removed.
+ */
 async function versionOfSources(checkout: string): Promise<string> {
   const times = SOURCES.map(async (source) => {
     const names = ['.', ...(await readdir(join(checkout, source), { recursive: true }))];
     // An editor's temporary file may be gone by now.
     const found = await Promise.all(names.map((name) => stat(join(checkout, source, name)).catch(() => null)));
-    return Math.max(...found.map((one) => one?.ctimeMs ?? 0));
+    return Math.max(...found.map((stats) => stats?.ctimeMs ?? 0));
   });
   return (await Promise.all(times)).join();
 }

@@ -16,7 +16,7 @@ const MEDIA_TYPES: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
   '.svg': 'image/svg+xml',
 };
-/** The name of an asset contains the hash of its contents. */
+/** An asset can be cached forever, because its name contains the hash of its contents. */
 const ASSET_HEADERS = { 'cache-control': 'public, max-age=31536000, immutable' } as const;
 
 /** The files contain nothing about the cluster, so they need no token. The pages read their own parameters. */
@@ -28,11 +28,14 @@ const STATIC = {
   responses: {},
 } as const;
 
-/** Not registered: API clients get the answer for an unknown path there. */
+/**
+ * Redirects a browser to the console. The route is not registered, so API clients get the answer for an unknown path.
+ */
 export const ENTRANCE: Route = {
   ...STATIC,
   path: '/',
-  // It is relative, so that a browser below the path prefix of a proxy reaches the page that explains the problem.
+  // The location is relative, so that a browser below the path prefix of a proxy reaches the page that explains the
+  // problem.
   handle: async () => ({ kind: 'empty', status: 302, headers: { location: `.${ROOT}` } }),
 };
 
@@ -41,7 +44,10 @@ export function isAtEntrance({ method, url = '', headers }: IncomingMessage): bo
   return method === 'GET' && /^\/(?:\?|$)/.test(url) && headers.accept?.includes('text/html') === true;
 }
 
-/** For a path without a route. Null unless a browser may have come through a proxy that keeps its path prefix. */
+/**
+ * Returns an explanation for a path without a route if a browser may have come through a proxy that keeps its path
+ * prefix, and otherwise null.
+ */
 export function refusePathPrefix({ method, url = '', headers }: IncomingMessage): Rejection | null {
   if (method !== 'GET' || /^\/v\d\//.test(url) || headers.accept?.includes('text/html') !== true) return null;
   return new Rejection(

@@ -3,7 +3,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { problemOf } from '../requests/problem.ts';
 import type { Answer } from '../requests/route.ts';
 
-/** A response with server-sent events. If the stream fails, its last event is the problem. */
+/** Returns a response with server-sent events. If the stream fails, its last event is the problem. */
 export function serverSentEvents(pieces: AsyncIterable<string | Uint8Array>, requestId: string): Answer<never> {
   return {
     kind: 'stream',
@@ -14,7 +14,7 @@ export function serverSentEvents(pieces: AsyncIterable<string | Uint8Array>, req
   };
 }
 
-/** The text of an event stream from batches of its items. */
+/** Yields the text of an event stream, one piece for each batch of items. */
 export async function* encodeBatches<Item>(
   batches: AsyncIterable<readonly Item[]>,
   encode: (item: Item) => string,
@@ -25,7 +25,10 @@ export async function* encodeBatches<Item>(
   signal.throwIfAborted();
 }
 
-/** The position at which a client resumes; null if it sent none. @throws Rejection `invalidRequest` */
+/**
+ * Returns the position at which a client resumes, or null if it sent none.
+ * @throws Rejection `invalidRequest`
+ */
 export function lastEventId<Position>(
   { 'last-event-id': header }: IncomingHttpHeaders,
   parse: (id: string) => Position | null,

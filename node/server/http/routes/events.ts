@@ -51,7 +51,10 @@ export function eventRoutes(core: Core, followers: SharedLimit, layers: LayerEve
   ];
 }
 
-/** Such a position is from another cluster, or from before a restore. One from a faster member is only ahead of this one. */
+/**
+ * Returns whether a position is ahead of the whole cluster, and so is from another cluster or from before a restore. A
+ * position from a faster member is only ahead of this member.
+ */
 async function isAheadOfCluster(core: Core, { index }: EventPosition): Promise<boolean> {
   const isAhead = (): boolean => index > core.appliedIndex();
   return isAhead() && (await core.state.read('linearizable', isAhead));
@@ -78,7 +81,7 @@ function encode(item: FeedItem): string {
   }
 }
 
-/** The part of the filter that limits the events to what one job may own. */
+/** Returns the part of the filter that limits the events to what one job may own. */
 function ownPart({ job, parent, group }: Query): Named | null {
   const id = job ?? parent;
   if (id !== undefined) return { kind: 'job', id };

@@ -28,16 +28,16 @@ import { closeWhenSilent, messagesOf, send, untilReceived, type WebSocketMessage
 const MESSAGE_BYTES_MAX = 256 * 1024;
 /** How long a client may take to send its command. */
 export const START_MS = 10_000;
-/** Input that the process has not accepted yet. Above it, no more is read from a client. */
+/** The limit for input that the process has not accepted yet. Above it, no more is read from a client. */
 const UNREAD_BYTES_MAX = 1024 * 1024;
-/** Output that the connection has not accepted yet. Above it, no more is read from the process. */
+/** The limit for output that the connection has not accepted yet. Above it, no more is read from the process. */
 const UNSENT_BYTES_MAX = 256 * 1024;
 /** How long the client may take to close the connection after it has received everything. */
 const CLOSE_MS = 2_000;
 /** How long a machine may take to confirm that it has ended a resumable command. */
 const HANG_UP_MS = 5_000;
-/** A close code of RFC 6455, 7.4.1. */
-const NORMAL = 1000;
+/** The close code for a normal end (RFC 6455, 7.4.1). */
+const NORMAL_CLOSURE = 1000;
 
 export function execRoutes(core: Core): readonly Route[] {
   return [
@@ -68,9 +68,9 @@ export function execRoutes(core: Core): readonly Route[] {
         clearInterval(alive);
         stopPings();
         void messages.return();
-        // The client may be slow or stopped.
+        // The wait for the client is limited, because it may be slow or stopped.
         await untilReceived(socket, AbortSignal.any([ended, AbortSignal.timeout(LIMITS.execSilentMs)]));
-        socket.close(NORMAL);
+        socket.close(NORMAL_CLOSURE);
         setTimeout(() => socket.terminate(), CLOSE_MS).unref();
       }
       return { kind: 'webSocket' };
@@ -99,8 +99,9 @@ interface Flow {
 }
 
 /**
- * For a process that ends with its connection. Browsers receive everything that arrives, however slowly a page uses it.
- * @param window undefined: the client accepts any output, and does not want to know when its input was read
+ * Returns the flow for a process that ends with its connection. The window is needed because browsers receive
+ * everything that arrives, however slowly a page uses it.
+ * @param window undefined if the client accepts any output, and does not want to know when its input was read
  */
 function localFlow(socket: WebSocket, channel: ProcessChannel, window: number | undefined): Flow {
   let room = window ?? Infinity;
@@ -120,13 +121,18 @@ function localFlow(socket: WebSocket, channel: ProcessChannel, window: number | 
       room -= bytes;
     },
     outputRead: async (bytes) => open(bytes),
-    inputSent: (bytes) => void (window !== undefined && answer(socket, { type: 'read', bytes })),
+    inputSent(bytes) {
+      if (window !== undefined) void answer(socket, { type: 'read', bytes });
+    },
     disconnect: close,
     endProcess: close,
   };
 }
 
-/** For a resumable process: the client and the machine acknowledge each other, so this member holds nothing. */
+/**
+ * Returns the flow for a resumable process. The client and the machine acknowledge each other, so this member holds
+ * nothing.
+ */
 function endToEndFlow(channel: ProcessChannel): Flow {
   let isEnding = false;
   return {
@@ -134,7 +140,9 @@ function endToEndFlow(channel: ProcessChannel): Flow {
     outputRead: (bytes) => channel.send({ kind: 'read', bytes }),
     inputSent() {},
     // Closing the channel would discard a `hangUp` that is on its way.
-    disconnect: () => void (isEnding || channel.close()),
+    disconnect() {
+      if (!isEnding) channel.close();
+    },
     endProcess() {
       isEnding = true;
       void channel.send({ kind: 'hangUp' });
@@ -143,7 +151,10 @@ function endToEndFlow(channel: ProcessChannel): Flow {
   };
 }
 
-/** Passes everything on in both directions until the process has ended. @throws what the channel throws */
+/**
+ * Passes everything on in both directions until the process has ended.
+ * @throws what the channel throws
+ */
 async function connect(
   socket: WebSocket,
   messages: AsyncGenerator<WebSocketMessage, void>,
@@ -170,8 +181,8 @@ async function connect(
 }
 
 /**
- * Input waits for the process, but other messages do not wait for input: a process may read only after the client has
- * read.
+ * Passes the client's messages to the process. Input waits for the process, but other messages do not wait for input,
+ * because a process may read only after the client has read.
  * @throws Rejection `invalidRequest`
  */
 async function forwardInput(

@@ -9,7 +9,7 @@ import type { ClusterState, Listing } from '../../../../src/state/index.ts';
 import type { StateAccess } from '../../replica/state-access.ts';
 import { handle, json, type Route, type RouteInput } from '../requests/route.ts';
 
-/** Records that are examined before other work has its turn: this thread also runs consensus. */
+/** The number of records that are examined before other work has its turn, because this thread also runs consensus. */
 export const RECORDS_PER_TURN = 2000;
 
 interface PageQuery {
@@ -19,7 +19,7 @@ interface PageQuery {
 
 type StateReader = Pick<StateAccess, 'read'>;
 
-/** Like those of the layers, the list of groups is in memory and grows with history. */
+/** Returns the route that lists groups. Like the lists of the layers, that list is in memory and grows with history. */
 export function historyListRoutes({ state }: { readonly state: StateReader }): readonly Route[] {
   return [
     handle(listGroups, async (request) => {
@@ -30,8 +30,9 @@ export function historyListRoutes({ state }: { readonly state: StateReader }): r
 }
 
 /**
- * Returns the records of a page, and the next one if there is one. Released clients take a short page of these lists for
- * the last one, so a long search cannot end early with a cursor. It pauses instead, and continues in the state of then.
+ * Returns the records of a page, and the next record if there is one. Released clients assume that a short page of
+ * these lists is the last one, so a long search cannot end early with a cursor. It pauses instead, and continues in
+ * whatever the state is by then.
  */
 export async function findRecords<Value extends Listed, Query extends PageQuery>(
   state: StateReader,
@@ -64,7 +65,10 @@ export async function findRecords<Value extends Listed, Query extends PageQuery>
   return [...found.values()];
 }
 
-/** Builds of different projects can have the same id. */
+/**
+ * Returns a unique key for a record. It includes the project, because builds of different projects can have the same
+ * id.
+ */
 function keyOf({ project, id }: Listed): string {
   return `${id} ${project}`;
 }

@@ -109,7 +109,10 @@ async function submitOne(
   };
 }
 
-/** This node has applied the entry, so its own state normally has the job; otherwise it has to ask the leader. */
+/**
+ * Returns a job that was just submitted. This node has applied the entry, so its own state normally has the job;
+ * otherwise it has to ask the leader.
+ */
 async function readBack(core: Core, id: JobId): Promise<JobView> {
   try {
     return await core.jobs.get(id, 'stale');
@@ -119,7 +122,10 @@ async function readBack(core: Core, id: JobId): Promise<JobView> {
   }
 }
 
-/** @throws Rejection `gone`: a job that was submitted under a key is not created again after it was purged */
+/**
+ * Returns the job that was submitted earlier under the same key.
+ * @throws Rejection `gone` if that job was purged, because it is not created again
+ */
 async function readKept(core: Core, id: JobId): Promise<JobView> {
   try {
     return await core.jobs.get(id, 'linearizable');
@@ -132,7 +138,7 @@ async function readKept(core: Core, id: JobId): Promise<JobView> {
   }
 }
 
-/** If the request was aborted, the reason for that replaces the error with which the wait ended. */
+/** Answers with the result of a wait. If the request was aborted, the reason for that replaces the wait's error. */
 async function answerWait<View>(
   signal: AbortSignal,
   wait: (signal: AbortSignal) => Promise<View>,
@@ -157,12 +163,15 @@ async function listFor(
   return await core.jobs.list(query, consistency);
 }
 
-/** Jobs show their environment, so a job with access to its project lists its children unless it names other jobs. */
+/**
+ * Limits the list of a job with access to its project to that job's children, unless the filter names a parent or a
+ * group. The reason is that jobs show their environment.
+ */
 function withinOwn({ principal: { job }, access }: Identity, filter: JobFilter): JobFilter {
   return job === undefined || access === undefined || ownPart(filter) !== null ? filter : { ...filter, parent: job.id };
 }
 
-/** The part of the filter that limits the list to what one job may own. */
+/** Returns the part of the filter that limits the list to what one job may own. */
 function ownPart({ parent, group }: JobFilter): Named | null {
   if (parent !== undefined) return { kind: 'job', id: parent };
   return group === undefined ? null : { kind: 'jobsOfGroup', id: group };

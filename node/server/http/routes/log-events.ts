@@ -2,7 +2,8 @@ import type { LogEvent, LogPosition } from '../../../../src/api/views/views.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 
 /**
- * After this long without an event a comment is sent, which finds dead connections and keeps proxies from ending it.
+ * After this long without an event a comment is sent, which finds dead connections and keeps proxies from closing live
+ * ones.
  */
 const HEARTBEAT_MS = 15_000;
 
@@ -23,8 +24,8 @@ export interface EventStreamOptions {
 }
 
 /**
- * Server-sent events of a log: `log` with `{stream, at, data}` or `{stream, at, base64}`, then `truncated` for each
- * output that was longer than is kept, and one `end`.
+ * Yields a log as server-sent events: `log` with `{stream, at, data}` or `{stream, at, base64}`, then `truncated` for
+ * each output that was longer than is kept, and one `end`.
  */
 export async function* encodeLogEvents(
   events: AsyncIterable<LogEvent>,
@@ -44,7 +45,7 @@ export async function* encodeLogEvents(
   yield encoder.finish() + END;
 }
 
-/** A character may be split between two events of a stream; it is sent with the second one. */
+/** Encodes log events as text. A character that is split between two events of a stream is sent with the second one. */
 class TextEvents {
   readonly #partial: Record<Stream, Uint8Array> = { stdout: NO_BYTES, stderr: NO_BYTES };
   #lastAt = '';
@@ -65,7 +66,7 @@ class TextEvents {
     );
   }
 
-  /** A reader that reconnects has not received the bytes that were held back. */
+  /** Moves a position back by the bytes that were held back, which a reader that reconnects has not received. */
   #withoutPartial({ attempt, stdout, stderr }: LogPosition): LogPosition {
     const { stdout: out, stderr: err } = this.#partial;
     return { attempt, stdout: Math.max(0, stdout - out.length), stderr: Math.max(0, stderr - err.length) };
@@ -76,16 +77,21 @@ function decodeUtf8(bytes: Uint8Array): string {
   return new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes);
 }
 
-/** How many bytes at the end belong to an incomplete character of UTF-8. */
+/** Returns how many bytes at the end belong to an incomplete UTF-8 character. */
 function partialBytes(bytes: Uint8Array): number {
   for (let back = 1; back <= Math.min(3, bytes.length); back += 1) {
     const byte = bytes[bytes.length - back] ?? 0;
     if (byte < 0x80) return 0;
     if (byte < 0xc0) continue;
-    const length = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : 2;
-    return length > back ? back : 0;
+    return sequenceLength(byte) > back ? back : 0;
   }
   return 0;
+}
+
+/** Returns the number of bytes of a UTF-8 character, given the first of its several bytes. */
+function sequenceLength(leadByte: number): number {
+  if (leadByte >= 0xf0) return 4;
+  return leadByte >= 0xe0 ? 3 : 2;
 }
 
 class Base64Events {
@@ -114,7 +120,10 @@ function truncatedEvent({ stream, at }: LogEvent): string {
   return `event: truncated\ndata: ${JSON.stringify({ stream, at })}\n\n`;
 }
 
-/** The id says where to continue: `ATTEMPT.STDOUT.STDERR`, with the number of bytes of each output before it. */
+/**
+ * Formats a `log` event. Its id says where to continue: `ATTEMPT.STDOUT.STDERR`, with the number of bytes of each
+ * output before that position.
+ */
 function logEvent(fields: object, next: LogPosition | undefined): string {
   const id = next === undefined ? '' : `id: ${next.attempt}.${next.stdout}.${next.stderr}\n`;
   return `${id}event: log\ndata: ${JSON.stringify(fields)}\n\n`;
@@ -145,6 +154,7 @@ async function* withHeartbeats<Item>(
     if (!finished) {
       // The producer may be blocked until the signal reaches it. Nothing waits for it here.
       pending.catch(() => undefined);
+      // The reader has left, so there is nobody to report an error to.
       iterator.return?.().catch(() => undefined);
     }
   }

@@ -39,7 +39,7 @@ export function logRoutes(core: Core, followers: SharedLimit): readonly Route[] 
 
 function lineRoutes(core: Core, followers: SharedLimit): readonly Route[] {
   const lines = new LogLines();
-  /** Such a request may read a whole log, so it counts as one that follows a log. */
+  /** Answers a request for lines of a log. It may read the whole log, so it counts as a request that follows a log. */
   async function answer<View>(
     input: RouteInput<{ readonly id: JobId }, { readonly attempt?: number | undefined }, unknown>,
     read: (log: AttemptLog, signal: AbortSignal) => Promise<View>,
@@ -60,7 +60,10 @@ function lineRoutes(core: Core, followers: SharedLimit): readonly Route[] {
   ];
 }
 
-/** Reads the position from the id of the last event that the client received. @throws Rejection `invalidRequest` */
+/**
+ * Reads the position from the id of the last event that the client received.
+ * @throws Rejection `invalidRequest`
+ */
 function resumePosition({ headers }: Pick<RouteInput<unknown, unknown, unknown>, 'headers'>): Pick<LogQuery, 'from'> {
   const id = headers['last-event-id'];
   if (id === undefined || id === '') return {};
@@ -73,7 +76,7 @@ function resumePosition({ headers }: Pick<RouteInput<unknown, unknown, unknown>,
   return { from: { attempt: Number(attempt), stdout: Number(stdout), stderr: Number(stderr) } };
 }
 
-/** Null: the client wants plain text. */
+/** Returns the encoding of the events that the client accepts, or null if it wants plain text. */
 function wantedEvents(input: Pick<RouteInput<unknown, unknown, unknown>, 'headers'>): LogEncoding | null {
   const wanted = (input.headers.accept ?? '')
     .toLowerCase()

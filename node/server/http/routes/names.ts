@@ -33,12 +33,12 @@ export interface NameDependencies {
   readonly logger: HttpLogger;
 }
 
-/** Files and folders that are read before other work of this thread continues, such as consensus. */
+/** The number of files and folders that are read before other work of this thread, such as consensus, continues. */
 const ENTRIES_PER_TURN = 1000;
 /** The number of blobs whose sizes are queried concurrently. */
 const CONCURRENT_STATS = 16;
 
-/** Routes of content names. Listing needs no handler: its endpoint defines the answer. */
+/** Returns the routes of content names. Listing needs no handler, because its endpoint defines the answer. */
 export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly Route[] {
   const uses = new NameUses(core.state, logger);
   return [
@@ -53,7 +53,7 @@ export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly 
       return json(toContentNameView(found));
     }),
     handle(setName, async ({ body: { ttl, ...named }, identity }) => {
-      // Reading a large tree takes a while.
+      // The permission is checked first, because reading a large tree takes a while.
       expectPermission(identity, 'blobs:write', named);
       const bytes = await expectContent(blobs, named);
       // A pipeline is shown with its plans, so they outlast names that give way.
@@ -130,7 +130,8 @@ async function expectTree(blobs: ReadBlobs, root: WantedBlob): Promise<number> {
       bytes += entry.digest.size;
       files.push(entry.digest);
     }
-    if ((entries += 1) % ENTRIES_PER_TURN > 0) continue;
+    entries += 1;
+    if (entries % ENTRIES_PER_TURN > 0) continue;
     await expectAll(blobs, files);
     files = [];
     await nextTurn();
@@ -142,7 +143,7 @@ async function expectTree(blobs: ReadBlobs, root: WantedBlob): Promise<number> {
 async function expectAll(blobs: ReadBlobs, names: readonly WantedBlob[]): Promise<void> {
   const [first, ...more] = names.length === 0 ? [] : await blobs.missing(names);
   if (first === undefined) return;
-  // This throws if an unreachable member may have it.
+  // `stat` throws if an unreachable member may have the blob.
   await blobs.stat(first);
   const others = more.length === 0 ? '' : ` and ${more.length} others`;
   throw new Rejection('notFound', `the cluster lacks the blob ${formatName(first)}${others}: upload the content first`);

@@ -15,7 +15,7 @@ import type { Core } from '../../service/core.ts';
 import { type Answer, handle, json, type Route } from '../requests/route.ts';
 import { serveBlob, type ServedBlobs, throwGone } from './blobs.ts';
 
-/** Folders and entries that are read before the event loop may serve other requests. */
+/** The number of folders and entries that are read before the event loop may serve other requests. */
 const STEPS_PER_TURN = 1000;
 
 /** Every file of an archive gets this time: a tree has no times, and equal trees must give equal archives. */
@@ -27,13 +27,13 @@ interface OutputBlobs extends Pick<ServedBlobs, 'open'> {
   readonly folders: TreeFolders;
 }
 
-/** The outputs of jobs, listed from their trees and read as blobs, at any node. */
+/** Returns the routes for the outputs of jobs, which any node lists from their trees and reads as blobs. */
 export function outputRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
   const onMissing = throwGone('an output of the job', 'to get it again, retry the job');
   const open: OutputBlobs['open'] = (name, range) => blobs.open(name, range).catch(onMissing);
   // Clients read many files of the same folder one by one, and decoding a folder takes long: so folders are cached.
-  const left: OutputBlobs = { open, folders: new TreeFolders((name) => readDirectory({ open }, name)) };
-  return [listRoute(core, left), readRoute(core, left)];
+  const outputBlobs: OutputBlobs = { open, folders: new TreeFolders((name) => readDirectory({ open }, name)) };
+  return [listRoute(core, outputBlobs), readRoute(core, outputBlobs)];
 }
 
 function listRoute(core: Core, blobs: OutputBlobs): Route {
@@ -88,7 +88,8 @@ async function* walk({ folders }: OutputBlobs, root: BlobName | null, skip = 0):
   let steps = 0;
   // Consensus runs in this thread, and cached folders are returned without waiting: so the loop has to yield by itself.
   const step = async (): Promise<void> => {
-    if ((steps += 1) % STEPS_PER_TURN === 0) await nextTurn();
+    steps += 1;
+    if (steps % STEPS_PER_TURN === 0) await nextTurn();
   };
   const get = async (folder: BlobName): Promise<Directory> => {
     await step();
@@ -100,14 +101,17 @@ async function* walk({ folders }: OutputBlobs, root: BlobName | null, skip = 0):
   }
 }
 
-/** Reads only the folders on the path. @throws Rejection `notFound` */
+/**
+ * Returns the folder that contains the path, and reads only the folders on the way to it.
+ * @throws Rejection `notFound`
+ */
 async function findParent({ folders }: OutputBlobs, found: AttemptOutputs, path: string): Promise<Directory> {
   const { outputs } = found;
-  // Never `gone`: released Python clients expect this code for the result of a failed call.
+  // The code is never `gone`, because released Python clients expect `notFound` for the result of a failed call.
   if (outputs === null) throw new Rejection('notFound', found.state === 'known' ? NO_OUTPUTS : found.rejection.message);
   let folder: BlobName = parseName(outputs.rootDigest);
   for (const name of path.split('/').slice(0, -1)) {
-    const next = (await folders.get(folder)).directories.find((one) => one.name === name);
+    const next = (await folders.get(folder)).directories.find((child) => child.name === name);
     if (next === undefined) throw new Rejection('notFound', `the outputs of the job have no parent folder of ${path}`);
     folder = next.digest;
   }
@@ -152,8 +156,9 @@ function toItem(entry: TreeEntry): OutputItem {
 }
 
 /**
- * A tree as an archive (POSIX.1-2001 pax), written while it is read. @param open returns the bytes of a file
- * @throws what `open` and the entries throw; the archive has no end then
+ * Yields a tree as an archive (POSIX.1-2001 pax), which is written while it is read.
+ * @param open returns the bytes of a file
+ * @throws what `open` and the entries throw; the archive then has no end
  */
 async function* writeTar(
   entries: AsyncIterable<TreeEntry>,

@@ -41,7 +41,7 @@ export function scheduleRoutes(core: Core): readonly Route[] {
     return nameOfSchedule(found);
   }
 
-  /** It names the project only if the name alone may be ambiguous for the caller. */
+  /** Returns the URL of a schedule, which names the project only if the name alone may be ambiguous for the caller. */
   async function locationOf({ name, project }: FullName, identity: Identity): Promise<string> {
     const named = await core.state.read('stale', ({ schedules }) => schedules.named(name).map(nameOfSchedule));
     const isShared = named.some((other) => other.project !== project && isVisibleTo(identity, other.project));
@@ -81,12 +81,13 @@ export function scheduleRoutes(core: Core): readonly Route[] {
 }
 
 /**
- * A name keeps meaning the caller's own schedule when others use it later. A newer schedule is never chosen, because a
- * call that reached the older one would then silently reach another.
+ * Returns the caller's only schedule among several of one name, if it is the oldest. A name thus keeps meaning the
+ * caller's own schedule when others use it later. A newer schedule is never chosen, because a call that reached the
+ * older one would then silently reach another.
  */
 function ownScheduleIfOldest(schedules: readonly Schedule[], identity: Identity): Schedule | undefined {
-  const isOwn = (one: Schedule): boolean =>
-    one.owner.id === identity.principal.id || nameOfSchedule(one).project === defaultProject(identity);
+  const isOwn = (schedule: Schedule): boolean =>
+    schedule.owner.id === identity.principal.id || nameOfSchedule(schedule).project === defaultProject(identity);
   const own = schedules.find(isOwn);
   const isFirst = (first: Schedule): boolean =>
     schedules.every((other) => other === first || (!isOwn(other) && other.createdAt > first.createdAt));

@@ -34,12 +34,15 @@ export interface SessionDependencies {
   readonly anonymous: 'asConfigured' | 'refused';
 }
 
-/** Pages of other members can see that this node serves clients, and no more. Chromium's `same-site` excludes IP addresses. */
+/**
+ * Lets pages of other members see that this node serves clients, and no more. `same-site` would not do, because in
+ * Chromium it excludes IP addresses.
+ */
 const PROBE_HEADERS = { 'cross-origin-resource-policy': 'cross-origin' } as const;
 
 export function sessionRoutes(dependencies: SessionDependencies): readonly Route[] {
   const { core } = dependencies;
-  // Most nodes never need it, so they start without it.
+  // The code for single sign-on is loaded on first use, because most nodes never need it.
   const singleSignOn = async () => new (await import('./single-sign-on.ts')).SingleSignOn(dependencies);
   return [
     handle(getOwnToken, async ({ identity }) =>
@@ -81,7 +84,7 @@ async function logIn(
   return { kind: 'json', status: 200, body: await describeCaller(core, identity), headers: keepToken(raw, key, token) };
 }
 
-/** Null instead of a refusal, which browsers would report as an error of the page. */
+/** Returns the caller's identity, or null instead of a refusal, which browsers would report as an error of the page. */
 async function findIdentity({ core, anonymous }: SessionDependencies, raw: IncomingMessage): Promise<Identity | null> {
   const bearer = readBearerToken(raw.headers.authorization);
   const token = isSessionKey(bearer) ? tokenOfSession(bearer, raw.headers) : bearer;

@@ -32,8 +32,9 @@ export class SingleSignOn {
   }
 
   /**
-   * @param origin of the page that asks
-   * @returns `pending`: the text that `finish` needs, which scripts must not read
+   * Begins a login.
+   * @param origin the origin of the page that asks
+   * @returns the `url` at the provider, and as `pending` the text that `finish` needs, which scripts must not read
    */
   async start(
     provider: string,
@@ -51,7 +52,10 @@ export class SingleSignOn {
     };
   }
 
-  /** @returns the identity token. @throws Rejection `forbidden`; Fault `providerUnreachable` */
+  /**
+   * Completes a login, and returns the identity token.
+   * @throws Rejection `forbidden`; Fault `providerUnreachable`
+   */
   async finish(kept: string | null, query: string): Promise<string> {
     const pending = kept === null ? null : (JSON.parse(kept) as Pending);
     const fields = Object.fromEntries(new URLSearchParams(query));
@@ -61,7 +65,10 @@ export class SingleSignOn {
     return await redeemCode(await this.#discover(pending.provider), pending, fields);
   }
 
-  /** As for its keys, a provider can make this node call only its own host and public ones. */
+  /**
+   * Returns a client for a provider. As when its keys are fetched, a provider can make this node call only the
+   * provider's own host and public hosts.
+   */
   async #discover(name: string): Promise<OAuthClient> {
     const { core, logger } = this.#dependencies;
     const provider = await core.state.read('stale', ({ identityProviders }) => identityProviders.get(name));

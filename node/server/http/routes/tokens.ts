@@ -91,7 +91,11 @@ export function tokenRoutes(core: Core): readonly Route[] {
   ];
 }
 
-/** Names of schedules are only for callers with the rights of the token. @throws Rejection `notFound`, `forbidden` */
+/**
+ * Returns what uses the tokens that a revocation would end. Only callers with the rights of the token may see the names
+ * of its schedules.
+ * @throws Rejection `notFound`, `forbidden`
+ */
 function usesOfRevoked(
   state: ClusterState,
   identity: Identity,
@@ -105,7 +109,10 @@ function usesOfRevoked(
   return toTokenUsesView(usesOf(state, ids));
 }
 
-/** A token can give only scopes that it has. @throws Rejection `forbidden` */
+/**
+ * Checks that the caller has all the scopes that it gives to a new token.
+ * @throws Rejection `forbidden`
+ */
 function expectNarrowing(identity: Identity, scopes: readonly Scope[]): void {
   const wider = scopes.find((wanted) => !allows(identity.scopes, wanted));
   if (wider !== undefined) {

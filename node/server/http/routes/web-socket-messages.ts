@@ -5,7 +5,7 @@ export type WebSocketMessage =
   | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'binary'; readonly data: Buffer };
 
-/** Yields the messages of a client until it is gone. While they are not read, it cannot send more. */
+/** Yields the messages of a client until it is gone. While the messages are not read, the client cannot send more. */
 export async function* messagesOf(socket: WebSocket): AsyncGenerator<WebSocketMessage, void> {
   const waiting: WebSocketMessage[] = [];
   const changed = new Condition();
@@ -13,7 +13,7 @@ export async function* messagesOf(socket: WebSocket): AsyncGenerator<WebSocketMe
     // The library passes one Buffer, unless it was configured otherwise.
     const bytes = data as Buffer;
     waiting.push(isBinary ? { kind: 'binary', data: bytes } : { kind: 'text', text: bytes.toString() });
-    // Messages that have arrived in the same piece still follow.
+    // Pausing does not hold back the messages that have arrived in the same piece, so they are queued.
     socket.pause();
     changed.notify();
   };
@@ -54,7 +54,7 @@ export function closeWhenSilent(socket: WebSocket, { pingMs, silentMs }: Silence
   const heard = (): void => void (unanswered = 0);
   socket.on('pong', heard).on('message', heard);
   const timer = setInterval(() => {
-    // Answers cannot arrive then.
+    // Answers cannot arrive while the socket is paused, so that time does not count as silence.
     if (socket.isPaused) heard();
     if (unanswered * pingMs >= silentMs) return socket.terminate();
     unanswered += 1;
@@ -77,7 +77,9 @@ export async function untilReceived(socket: WebSocket, signal: AbortSignal): Pro
   if (socket.readyState !== socket.OPEN || signal.aborted) return;
   const { promise, resolve } = Promise.withResolvers<void>();
   const done = (): void => resolve();
-  const answered = (data: Buffer): void => void (data.equals(LAST_PING) && resolve());
+  const answered = (data: Buffer): void => {
+    if (data.equals(LAST_PING)) resolve();
+  };
   socket.on('pong', answered).on('close', done);
   signal.addEventListener('abort', done);
   socket.ping(LAST_PING);
@@ -86,7 +88,7 @@ export async function untilReceived(socket: WebSocket, signal: AbortSignal): Pro
   signal.removeEventListener('abort', done);
 }
 
-/** Resolves when the connection accepts more, or is gone. */
+/** Sends a message, and resolves when the connection accepts more or is gone. */
 export async function send(socket: WebSocket, data: string | Uint8Array, bufferedBytesMax: number): Promise<void> {
   if (socket.readyState !== socket.OPEN) return;
   const { promise, resolve } = Promise.withResolvers<void>();
