@@ -5,6 +5,7 @@ import { allows, type Grant, type Scope } from './grants.ts';
 /** The cluster itself: decisions of the leader and reports of runners. */
 export const SYSTEM: Principal = { id: 'system', token: null, kind: 'system' };
 
+/** Any client on the loopback interface in `dev` mode. */
 export const LOCAL: Principal = { id: 'local', token: null, kind: 'local' };
 
 /** The scopes of the token in a job's environment. They apply only to its own children and groups. */
@@ -17,14 +18,14 @@ export const JOB_SCOPES = ['jobs:read', 'jobs:write'] as const satisfies readonl
 export interface Principal {
   readonly id: string;
   /**
-   * The token that authenticated it; null for the cluster itself (`system`), and for any client on the loopback
-   * interface in `dev` mode (`local`).
+   * The token that authenticated the request. It is null for the cluster itself (`system`), and for any client on the
+   * loopback interface in `dev` mode (`local`).
    */
   readonly token: TokenId | null;
   readonly kind: 'token' | 'system' | 'local' | 'job';
   /**
-   * Only for the kind `job`: the attempt that made the request. It is authorized while it runs, for its own children and
-   * groups and for what its `access` adds.
+   * The attempt that made the request, if the kind is `job`. While the attempt runs, it is authorized for its own
+   * children and groups, and for whatever its `access` adds.
    */
   readonly job?: JobAttempt;
   /** The address that the request came from, for the audit log. Absent: unknown, or there is none. */
@@ -36,23 +37,29 @@ export interface JobAttempt {
   readonly attempt: number;
 }
 
-/** Of a job with `"access": "project"`. `ended`: the token of its submitter was revoked or has expired. */
+/** The access of a job with `"access": "project"`. It has `ended` once the submitter's token is revoked or expires. */
 export type JobAccess = { readonly state: 'granted'; readonly submitter: Principal } | { readonly state: 'ended' };
 
 /** A principal with its rights, as found in the token table when the request arrived. */
 export interface Identity {
   readonly principal: Principal;
-  /** In the whole cluster. */
+  /** The scopes that apply in the whole cluster. */
   readonly scopes: readonly Scope[];
-  /** In some projects. Absent: none. */
+  /** The rights in particular projects. Absent if there are none. */
   readonly grants?: readonly Grant[];
-  /** Only for the token of a job: the project of that job. */
+  /** The project of the job, if the token belongs to a job. */
   readonly project?: string;
-  /** Only for the token of a job that has asked for access to its project. */
+  /** The state of the job's access, if the token belongs to a job that has asked for access to its project. */
   readonly access?: JobAccess;
-  /** Only for such a job without limits: the scopes that it has for its own children and groups in all projects. */
+  /**
+   * The scopes that a job has for its own children and groups in all projects. Only a job that has asked for access to
+   * its project and has no limits has this field.
+   */
   readonly ownScopes?: readonly Scope[];
-  /** Only for the token of a job. It must not learn the digests of protected caches, which are enough to read them. */
+  /**
+   * Set if the token belongs to a job that must not learn the digests of protected caches, because a digest is enough
+   * to read a cache.
+   */
   readonly isUnprotectedJob?: true;
 }
 
@@ -60,25 +67,28 @@ export function jobPrincipal(job: JobAttempt): Principal {
   return { id: jobPrincipalId(job.id), token: null, kind: 'job', job };
 }
 
-/** The id of the principal for submissions from a job. It is the same for all attempts. */
+/** Returns the id of the principal for submissions from a job. The id is the same for all attempts. */
 export function jobPrincipalId(job: JobId): string {
   return `job:${job}`;
 }
 
-/** Reverses `jobPrincipalId`. Null: it is the id of another kind of principal. */
+/** Reverses `jobPrincipalId`. Returns null for the id of another kind of principal. */
 export function jobOfPrincipal(id: string): JobId | null {
   return id.startsWith('job:') ? (id.slice('job:'.length) as JobId) : null;
 }
 
-/** The cluster itself, for a client that has no token yet and has proved in another way who it is. */
+/**
+ * Returns the system principal with the address of a client that has no token yet, and has proved its identity in
+ * another way.
+ */
 export function systemFor({ address }: Principal): Principal {
   return address === undefined ? SYSTEM : { ...SYSTEM, address };
 }
 
 /**
- * The project whose share of a limit a token uses, for what names no project itself, such as a stream of events. The
- * caller cannot choose it. A token for several projects has a share beside them, within the project that contains them
- * all: `acme/a+b` for `acme/a` and `acme/b`.
+ * Returns the project whose share of a limit a token uses in requests that name no project, such as a stream of events.
+ * The caller cannot choose it. A token for several projects has a share of its own, within the project that contains
+ * them all: `acme/a+b` for `acme/a` and `acme/b`.
  */
 export function shareHolder({ project, scopes, grants = [] }: Omit<Identity, 'principal'>): string {
   if (project !== undefined) return project;

@@ -35,39 +35,47 @@ export interface Grant extends JobLimits {
   /** Names of projects; `team-a/*` stands for all that begin with `team-a/`. */
   readonly projects: readonly string[];
   readonly scopes: readonly ProjectScope[];
-  /** Its jobs may have privileged services. It is not among the `JobLimits`, because jobs pass those on. */
+  /**
+   * Allows jobs with privileged services. This right is not among the `JobLimits`, because jobs pass those on to their
+   * children.
+   */
   readonly privileged?: true;
 }
 
 /**
- * What the jobs of a token that is limited to projects may use, and so may their children. The type checker asks for the
- * rules of a new field in all places that need one: `COVERS` here, `REFUSALS` in limited-jobs.ts, its check in the log
- * and its schema in the API.
+ * The limits on the jobs of a token that is limited to projects, and on the children of those jobs. For a new field,
+ * the type checker demands a rule in every place that needs one: `COVERS` here, `REFUSALS` in limited-jobs.ts, the
+ * check in the log and the schema in the API.
  */
 export interface JobLimits {
   /** Names of queues; `ci/*` stands for all that begin with `ci/`. Absent: all. */
   readonly queues?: readonly string[];
-  /** The highest priority. Absent: any, but one above the default counts only within the project. */
+  /**
+   * The highest allowed priority. If absent, any is allowed, but one above the default counts only within the project.
+   */
   readonly priority?: number;
-  /** Absent: `SEPARATED`, because plain processes can reach the files of other jobs and the data of the node. */
+  /**
+   * The allowed isolations. The default is `SEPARATED`, because plain processes can reach the files of other jobs and
+   * the data of the node.
+   */
   readonly isolation?: readonly ('process' | 'sandbox' | 'image')[];
   /** Names of images without tags, and with their registry unless they are of this cluster. Absent: all. */
   readonly images?: readonly string[];
   /** Names of secrets; `CI_*` stands for all that begin with `CI_`. Absent: all of the project. */
   readonly secrets?: readonly string[];
-  /** Values of the label `pool` of the runners that may run them. Absent: all runners. */
+  /** The allowed values of the runners' label `pool`. If absent, the jobs may run on all runners. */
   readonly pools?: readonly string[];
-  /** They cannot ask for access to their project. Absent: they can. */
+  /** If set, the jobs cannot ask for access to their project. */
   readonly access?: 'own';
 }
 
-/** How jobs may be isolated whose limits do not say it. */
+/** The isolations that jobs may use if their limits list none. */
 export const SEPARATED = ['sandbox', 'image'] as const;
 
 /** What a caller may do: in the whole cluster, and in some projects. */
 export interface Rights {
   readonly scopes: readonly Scope[];
-  /** Absent: none. */
+  /** The rights in particular projects. Absent if there are none. */
   readonly grants?: readonly Grant[];
 }
 
@@ -92,7 +100,7 @@ export const CLUSTER_ROLES = {
   admin: ['admin'],
 } as const satisfies Readonly<Record<string, readonly Scope[]>>;
 
-/** Whether one limit allows everything that the other allows. */
+/** For each field of `JobLimits`, a test of whether the `held` limit allows everything that the `given` one allows. */
 const COVERS: { readonly [Name in keyof Required<JobLimits>]: Covers<JobLimits[Name]> } = {
   queues: isNarrower,
   priority: (held = Infinity, given = Infinity) => given <= held,
@@ -108,9 +116,9 @@ type Covers<Limit> = (held: Limit | undefined, given: Limit | undefined) => bool
 /** Whether the caller may see what is in a project. */
 export type Sees = (project: string) => boolean;
 
-/** Whether a name is one of the patterns, or begins as one that ends with `*`. */
+/** Whether a name equals one of the patterns, or begins with the prefix of a pattern that ends with `*`. */
 export function isAmong(patterns: readonly string[], name: string): boolean {
-  // Malformed commands in the log may have anything in its place.
+  // A malformed command in the log may have a value of any type as the name.
   return patterns.some((pattern) =>
     pattern.endsWith('*') && typeof name === 'string' ? name.startsWith(pattern.slice(0, -1)) : pattern === name,
   );
@@ -134,27 +142,30 @@ export function allowsSomewhere({ scopes, grants = [] }: Rights, needed: Scope):
   return allows(scopes, needed) || grants.some((grant) => hasScope(grant, needed));
 }
 
-/** The only project that a token names, apart from patterns. */
+/** Returns the only project that a token names, ignoring patterns. Returns null if it names none or several. */
 export function onlyNamedProject({ grants = [] }: Rights): string | null {
   const names = new Set(grants.flatMap(({ projects }) => projects).filter((name) => !name.endsWith('/*')));
   const [name = null] = names;
   return names.size === 1 ? name : null;
 }
 
-/** The grants by which jobs may be submitted to a project; null: they are not limited. */
+/** Returns the grants that allow submitting jobs to a project, or null if the caller may submit without limits. */
 export function submissionGrants(rights: Rights, project: string): readonly Grant[] | null {
   if (allows(rights.scopes, 'jobs:write')) return null;
   return (rights.grants ?? []).filter((grant) => hasScope(grant, 'jobs:write') && isAmong(grant.projects, project));
 }
 
-/** The grants by which jobs with privileged services may be submitted. No scope includes that right, not even `admin`. */
+/**
+ * Returns the grants that allow submitting jobs with privileged services. No scope includes that right, not even
+ * `admin`.
+ */
 export function privilegedGrants({ grants = [] }: Rights, project: string): readonly Grant[] {
   return grants.filter(
     (grant) => grant.privileged && hasScope(grant, 'jobs:write') && isAmong(grant.projects, project),
   );
 }
 
-/** The same rights with fewer grants: those that differ only in their projects become one. */
+/** Merges the grants that differ only in their projects. The rights stay the same. */
 export function joinGrants(grants: readonly Grant[]): readonly Grant[] {
   const alike = Map.groupBy(grants, ({ projects: _, ...rest }) => JSON.stringify(rest));
   return [...alike.values()].flatMap((group) => {
@@ -166,7 +177,7 @@ export function joinGrants(grants: readonly Grant[]): readonly Grant[] {
   });
 }
 
-/** The scope for which a token with the rights `held` may not create one with the grant `given`; null: it may. */
+/** Returns a scope that the caller lacks to create a token with the grant `given`, or null if it lacks none. */
 export function scopeNotHeld({ scopes, grants = [] }: Rights, given: Grant): Scope | null {
   if (given.privileged && !allows(scopes, 'admin')) return 'admin';
   const isHeld = (scope: ProjectScope): boolean =>
@@ -185,7 +196,7 @@ export function areWithin(held: JobLimits, given: JobLimits): boolean {
   );
 }
 
-/** The limits of the jobs that are submitted with a grant. */
+/** Returns the limits of the jobs that are submitted with a grant. */
 export function grantedJobLimits(grant: Grant): JobLimits {
   const { projects: _projects, scopes: _scopes, privileged: _privileged, ...limits } = grant;
   return limits;

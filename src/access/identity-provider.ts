@@ -1,37 +1,40 @@
 import type { Timestamp } from '../base/time.ts';
 import { type Grant, joinGrants, type Scope, SCOPES } from './grants.ts';
 
-/** Signs identity tokens (OpenID Connect), which clients exchange for tokens of this cluster. */
+/** A service that signs identity tokens (OpenID Connect), which clients exchange for tokens of this cluster. */
 export interface IdentityProvider {
   readonly name: string;
   /** The `iss` of its tokens. Its keys are found below this URL. */
   readonly issuer: string;
   /** The `aud` of the tokens that are meant for this cluster. */
   readonly audience: string;
-  /** How people log in with it. Absent: they cannot. */
+  /** The settings with which people log in at the provider. If absent, they cannot log in. */
   readonly login?: LoginSettings;
-  /** Its public keys, a JSON Web Key Set. Absent: they are fetched. */
+  /** The provider's public keys, as a JSON Web Key Set. If absent, the keys are fetched. */
   readonly keys?: string;
   /** The certificates that its server is checked with, in PEM. Absent: those of the system. */
   readonly ca?: string;
-  /** How long tokens of the cluster are valid. They are valid for longer if the identity token is. */
+  /** How long the cluster's tokens are valid. A token is valid for longer if the exchanged identity token is. */
   readonly ttlMs: number;
   readonly rules: readonly IdentityRule[];
   /** The log index of the entry that last changed it. */
   readonly index: number;
 }
 
-/** `device`: the user enters a code in any browser. `browser`: one on the same machine is sent back to the program. */
+/**
+ * The ways to log in. With `device`, the user enters a code in any browser. With `browser`, a browser on the same
+ * machine is redirected to the program.
+ */
 export const LOGIN_FLOWS = ['device', 'browser'] as const;
 export type LoginFlow = (typeof LOGIN_FLOWS)[number];
 
-/** Anyone can read these settings. The optional ones exist from level 3 on. */
+/** The public settings for logging in, which anyone can read. The optional fields exist from level 3 on. */
 export interface LoginSettings {
   /** The id that the provider gave to the program `quorate`. */
   readonly clientId: string;
-  /** What the provider is asked for, such as `openid groups`. */
+  /** The OAuth scopes to request from the provider, such as `openid groups`. */
   readonly scope: string;
-  /** Some providers demand one also from programs that cannot keep it secret (RFC 8252, 8.5). */
+  /** A client secret. Some providers demand one even from programs that cannot keep it secret (RFC 8252, 8.5). */
   readonly clientSecret?: string;
   /** Absent: `device` if the provider offers it. */
   readonly flow?: LoginFlow;
@@ -41,7 +44,10 @@ export interface LoginSettings {
 
 /** Identities with these claims get these rights. */
 export interface IdentityRule {
-  /** All must match. Key: the name of the claim, or its JSON pointer. Value: a pattern, where `*` stands for any text. */
+  /**
+   * The claims that must all match. A key is the name of a claim or its JSON pointer. A value is a pattern, in which
+   * `*` stands for any text.
+   */
   readonly claims: Readonly<Record<string, string>>;
   readonly scopes: readonly Scope[];
   readonly grants: readonly Grant[];
@@ -50,7 +56,7 @@ export interface IdentityRule {
 /** The values of claims, under the names that rules use. */
 export type Claims = Readonly<Record<string, readonly string[]>>;
 
-/** The rights of all rules that match. */
+/** Returns the combined rights of all rules that match the claims. */
 export function rightsOf(rules: readonly IdentityRule[], claims: Claims): Pick<IdentityRule, 'scopes' | 'grants'> {
   const matching = rules.filter((rule) =>
     Object.entries(rule.claims).every(([name, pattern]) =>
@@ -84,7 +90,10 @@ export function claimsOf(rules: readonly IdentityRule[], payload: object): Claim
   );
 }
 
-/** Names such as `https://example.com/roles` contain dots and slashes, so only a JSON pointer leads into a claim. */
+/**
+ * Returns the value of a claim. Names such as `https://example.com/roles` contain dots and slashes, so only a JSON
+ * pointer can select a nested value.
+ */
 function findClaim(payload: object, name: string): unknown {
   const path = name.startsWith('/') ? name.slice(1).split('/').map(unescapePointer) : [name];
   return path.reduce<unknown>(
@@ -96,7 +105,7 @@ function findClaim(payload: object, name: string): unknown {
   );
 }
 
-/** RFC 6901 */
+/** Decodes one part of a JSON pointer (RFC 6901). */
 function unescapePointer(part: string): string {
   return part.replaceAll('~1', '/').replaceAll('~0', '~');
 }
@@ -108,7 +117,7 @@ function textsOf(value: unknown): readonly string[] {
   );
 }
 
-/** `*` stands for any text, also an empty one. */
+/** Whether a value matches a pattern in which `*` stands for any text, including the empty one. */
 export function matchesPattern(pattern: string, value: string): boolean {
   const [first = '', ...others] = pattern.split('*');
   const last = others.pop();
@@ -124,11 +133,14 @@ export function matchesPattern(pattern: string, value: string): boolean {
   return true;
 }
 
-/** An identity token can be exchanged only once. Kept as long as the provider's signature is accepted. */
+/**
+ * The record that an identity token was exchanged, which is allowed only once. The record is kept as long as the
+ * provider's signature is accepted.
+ */
 export interface Exchange {
   /** The hash of the provider and the subject, which are the same for each login of a person or pipeline. */
   readonly identity: string;
-  /** Whose share of `exchangedTokens` it uses. Absent: it was stored below level 3. */
+  /** The project whose share of `exchangedTokens` the record uses. Absent if it was stored below level 3. */
   readonly project?: string;
   readonly until: Timestamp;
 }

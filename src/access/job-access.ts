@@ -12,7 +12,10 @@ export function featuresOfGrants(grants: readonly Grant[]): UsedFeatures {
   ];
 }
 
-/** What a token needs in a project to submit jobs with access to it. Clients in such jobs rely on all of them. */
+/**
+ * The scopes that a token needs in a project to submit jobs with access to it. Clients in such jobs rely on all of
+ * them.
+ */
 export const ACCESS_SCOPES = [
   'jobs:read',
   'jobs:write',
@@ -20,7 +23,7 @@ export const ACCESS_SCOPES = [
   'blobs:write',
 ] as const satisfies readonly ProjectScope[];
 
-/** Why the token of a job may not do what needs access to its project. */
+/** Returns the refusal for a job's token that attempts something which needs access to its project. */
 export function refuseWithoutAccess(access: JobAccess | undefined): Refusal {
   const why =
     access === undefined
@@ -29,7 +32,10 @@ export function refuseWithoutAccess(access: JobAccess | undefined): Refusal {
   return refuse('forbidden', `access: ${why}`, 'access');
 }
 
-/** Only the tokens of jobs are refused. @throws Rejection `forbidden` */
+/**
+ * Checks that the token of a job has access to its project. Other tokens always pass.
+ * @throws Rejection `forbidden`
+ */
 export function expectProjectAccess({ principal, access }: Identity): void {
   if (principal.job === undefined || access?.state === 'granted') return;
   throw new Rejection('forbidden', refuseWithoutAccess(access).message, { field: 'access' });

@@ -12,19 +12,28 @@ export interface Secret {
    * have, so it must be set again.
    */
   readonly sealed: string | null;
-  /** It holds private variables of one pipeline, or one of the pipeline settings, and changes only with them. */
+  /**
+   * Set if the secret holds private variables of one pipeline, or a variable of the pipeline settings. It then changes
+   * only together with them.
+   */
   readonly partOf?: 'pipeline' | 'settings';
-  /** An administrator created it in the project of pools. Only they can change it, and no job gets it. */
+  /**
+   * Set if an administrator created the secret in the project of pools. Only administrators can change it, and no job
+   * gets it.
+   */
   readonly forPools?: true;
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;
 }
 
-/** A shorter value would often occur in logs by chance. Masking it would hide unrelated text and reveal the value. */
+/**
+ * The minimum length of a masked value. A shorter one would often occur in logs by chance, so masking it would hide
+ * unrelated text and reveal the value.
+ */
 export const MASKED_BYTES_MIN = 8;
 
 export const secretName = variableName
-  // It is part of paths and lists.
+  // The name is used in paths and lists.
   .regex(/^[A-Za-z_][A-Za-z0-9_.-]*$/, 'must be a name of letters, digits and ._-')
   .max(LIMITS.secretNameLength)
   .refine(
@@ -47,12 +56,12 @@ export const secretValue = text
     `must have a line of at least ${MASKED_BYTES_MIN} bytes: a shorter one cannot be masked in logs`,
   );
 
-/** The lines of a value that are masked wherever they occur in a log. */
+/** Returns the lines of a value that are masked wherever they occur in a log. */
 export function maskedLines(value: string): readonly string[] {
   return value.split(/[\r\n]+/).filter((line) => bytesOf(line) >= MASKED_BYTES_MIN);
 }
 
-/** The key is unique, because neither part contains a space. */
+/** Returns the key of a secret. Keys are unique, because neither part contains a space. */
 export function secretKey({ project, name }: Pick<Secret, 'project' | 'name'>): string {
   return `${project} ${name}`;
 }

@@ -14,22 +14,28 @@ export interface WorkerCredential {
 const TOKEN = /^qw_[0-9a-f]{64}$/;
 const ID_DIGITS = 20;
 
-/** @param random 32 random bytes */
+/**
+ * Creates the credential of a new worker.
+ * @param random 32 random bytes
+ */
 export function makeWorkerCredential(random: Uint8Array): WorkerCredential {
   return credentialOf(`qw_${bytesToHex(random)}`);
 }
 
-/** @returns null if the text is not the token of a worker */
+/** Returns the credential that belongs to a token, or null if the text is not the token of a worker. */
 export function parseWorkerCredential(token: string): WorkerCredential | null {
   return TOKEN.test(token) ? credentialOf(token) : null;
 }
 
-/** The id follows from the secret, so no machine can act under the id of another one, even after that has left. */
+/**
+ * Derives a worker's id from the hash of its token. No machine can therefore act under the id of another, even after
+ * the other has left.
+ */
 export function workerIdOf(hash: string): NodeId {
   return `w-${hash.slice(0, ID_DIGITS)}` as NodeId;
 }
 
-/** It also works after the worker's record was removed. */
+/** Whether the id is that of a worker. The answer stays the same after the worker's record is removed. */
 export function isWorkerId(id: NodeId): boolean {
   return id.startsWith('w-');
 }

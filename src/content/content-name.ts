@@ -6,25 +6,25 @@ import { refuse, type Refusal } from '../base/refusal.ts';
 import type { Timestamp } from '../base/time.ts';
 
 /**
- * A name for content: a tag of an image, the key of a cache, the newest artifact of a branch. What it names is not
- * evicted from the blobs as long as the name exists. Some kinds of names are deleted when space runs out: see `kindOfName`.
+ * A name for content, such as the tag of an image, the key of a cache or the newest artifact of a branch. The content
+ * is not evicted as long as the name exists. Some kinds of names are deleted when space runs out: see `kindOfName`.
  */
 export interface ContentName extends NamedContent {
-  /** What kind of name it is. Names of one space have one meaning, and do not meet those of others. */
+  /** The namespace. All names of one space have the same meaning, and never collide with names of other spaces. */
   readonly space: string;
   readonly project: string;
   readonly name: string;
   /** The principal that set it last. */
   readonly owner: string;
-  /** Only for images: a job of an unprotected ref set it last, so such jobs may replace and delete it. */
+  /** Set on an image that a job of an unprotected ref set last. Such jobs may then replace and delete it. */
   readonly byUnprotectedJob?: true;
-  /** Only for the manifests of images: it has lost its last tag, or belongs only to a manifest that has. */
+  /** Set on an image's manifest that has lost its last tag, or belongs only to a manifest that has. */
   readonly replaced?: true;
-  /** Only for the manifests of images: it is never marked as replaced (`pinImages`). */
+  /** Set on an image's manifest that is never marked as replaced (`pinImages`). */
   readonly pinned?: true;
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;
-  /** When it was last used, approximately, or set. */
+  /** When the name was last set or, approximately, last used. */
   readonly usedAt: Timestamp;
 }
 
@@ -35,7 +35,7 @@ export interface NamedContent {
   readonly content: 'tree' | 'blob';
   /** Further blobs that belong to it, as `sha256:…`: the layers of an image. */
   readonly parts: readonly string[];
-  /** Of all its files. */
+  /** The total size of all files of the content. */
   readonly bytes: number;
   readonly attributes: Readonly<Record<string, string>>;
   /** The name expires when it was not used for this long; null: never. */
@@ -57,7 +57,9 @@ export const IMAGE_SPACE = 'image';
 export const UPLOAD_SPACE = 'upload';
 export const REGISTRY_SPACES: readonly string[] = [IMAGE_SPACE, UPLOAD_SPACE];
 
-/** Any text of one line, since keys of caches are made of versions, branches and hashes. */
+/**
+ * The schema of a name. It allows any text of one line, since keys of caches are made of versions, branches and hashes.
+ */
 export const contentName = z
   .string()
   .min(1)
@@ -68,10 +70,10 @@ export const nameSpace = identifier.refine((space) => !space.includes('/'), 'mus
 
 /** Each use would cost a write to the log, so a use is recorded only when a tenth of the lifetime has passed. */
 const RENEWED_EVERY = 0.1;
-/** For names that do not expire. If there is no room for all, those that were used last stay. */
+/** How often the use of a name that never expires is recorded. If space runs out, the most recently used names stay. */
 const RECORDED_EVERY_MS = 24 * 60 * 60 * 1000;
 
-/** Jobs run what these names stand for. */
+/** The spaces whose content jobs execute. */
 const RUN_BY_JOBS: readonly string[] = [CACHE_SPACE, IMAGE_SPACE];
 
 export interface WantedName {
@@ -80,7 +82,7 @@ export interface WantedName {
   readonly fallbacks: readonly string[];
 }
 
-/** The parts before the name contain no blank. */
+/** Returns the key of a name. Keys are unique, because neither the space nor the project contains a blank. */
 export function nameKey({ space, project, name }: NameReference): string {
   return `${space} ${project} ${name}`;
 }
@@ -97,7 +99,10 @@ export function needsRenewal({ ttlMs, usedAt }: Pick<ContentName, 'ttlMs' | 'use
 /** The end of the keys of caches that the jobs of unprotected refs can neither read nor change. */
 export const PROTECTED_SUFFIX = ' (protected)';
 
-/** The second ending is that of the keys that a GitLab server has marked. Malformed commands may have any value here. */
+/**
+ * Whether the key is that of a protected cache. The second suffix is that of keys which a GitLab server has marked. A
+ * malformed command may have a value of any type as the key.
+ */
 export function isProtectedKey(key: unknown): boolean {
   return typeof key === 'string' && (key.endsWith(PROTECTED_SUFFIX) || key.endsWith('-protected (server)'));
 }
@@ -107,9 +112,9 @@ export function isProtectedCache({ space, name }: NameReference): boolean {
 }
 
 /**
- * The exact name, or else the most recently set one with the first fallback prefix that matches. Protected names and
- * others never fall back to each other.
- * @param names of one space and project, by name
+ * Returns the exact name if it exists. Otherwise returns the most recently set name with the first fallback prefix that
+ * matches any, or null. Protected and unprotected names never fall back to each other.
+ * @param names the names of one space and project
  */
 export function findName(names: ReadonlyMap<string, ContentName>, { name, fallbacks }: WantedName): ContentName | null {
   const exact = names.get(name);
@@ -126,14 +131,17 @@ export function findName(names: ReadonlyMap<string, ContentName>, { name, fallba
   return null;
 }
 
-/** Several that were set by one entry have the same time. */
+/**
+ * Whether one name was set after the other. Names that one log entry has set have the same time, and are ordered by
+ * text.
+ */
 function isNewer(one: ContentName, other: ContentName): boolean {
   return one.changedAt - other.changedAt > 0 || (one.changedAt === other.changedAt && one.name > other.name);
 }
 
 /**
- * Anyone who changes a cache or an image decides what the jobs of others run, so the permission to store blobs is not
- * enough.
+ * Refuses a change of caches or images unless the caller may submit jobs in their project. Anyone who changes them
+ * decides what the jobs of others run, so the permission to store blobs is not enough.
  */
 export function permitNames(
   rights: Rights,

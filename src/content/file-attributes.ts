@@ -7,17 +7,20 @@ export interface FileAttributes {
   readonly permissions: number;
 }
 
-/** After the name of a folder of artifacts, it names their list. */
+/** The suffix that turns the name of a folder of artifacts into the name of its list of attributes. */
 export const ATTRIBUTES_SUFFIX = '.attributes';
-/** A cache is a single folder, so its list is inside. */
+/** The file name of a cache's list of attributes. A cache is a single folder, so the list is inside it. */
 export const CACHE_ATTRIBUTES = '.quorate-attributes';
-/** No path has two slashes in a row. */
+/** The text that stands for a newline in a path. It is unambiguous, because no path has two slashes in a row. */
 export const ESCAPED_NEWLINE = '//n';
 
 const LINE = /^(-?\d{1,11}) ([0-7]{1,4}) \.\/(.+)$/s;
 const LINE_LENGTH = (ESCAPED_NEWLINE.length + 1) * LIMITS.treePathBytes;
 
-/** By path. A job has written the list, so only the permission bits and the known paths count. */
+/**
+ * Parses a list into the attributes of each path. A job has written the list, so unknown paths and all mode bits but
+ * the permissions are ignored.
+ */
 export async function parseAttributes(
   list: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   known: Pick<ReadonlySet<string>, 'has'>,

@@ -8,13 +8,13 @@ const NAMING_SCOPES: readonly Scope[] = ['jobs:write', 'blobs:read', 'blobs:writ
 /** The name of something that belongs to a project. Other projects may use the same name. */
 export interface ScopedName {
   readonly name: string;
-  /** Absent: the only one with this name, in whichever project. */
+  /** If absent, the name refers to the only object that has it, in whichever project. */
   readonly project?: string | undefined;
 }
 
 /**
- * The project of a request that names none: that of the calling job, or the only one that the token names. It is the same
- * for all requests of a token, so that the token finds what it has stored.
+ * Returns the project of a request that names none: that of the calling job, or the only one that the token names. It
+ * is the same for all requests of a token, so that the token finds what it has stored.
  */
 export function defaultProject(identity: Identity): string {
   if (identity.project !== undefined) return identity.project;
@@ -32,7 +32,7 @@ export function withDefaultProject<Given extends { readonly project?: string | u
   return project === DEFAULT_NAME ? given : { ...given, project };
 }
 
-/** Keys sort by name first, because a blank comes before all characters of a name. */
+/** Returns the key of a scoped name. Keys sort by name first, because a blank comes before all characters of a name. */
 export function scopedNameKey({ name, project }: ScopedName): string {
   return project === undefined ? name : `${name} ${project}`;
 }

@@ -3,22 +3,27 @@ import { LIMITS } from '../base/limits.ts';
 
 /** The most that the jobs of a project may use at the same time, over all queues; null: no limit. */
 export interface ProjectLimits extends QueueLimits {
-  /** Jobs that neither run nor are final, those included that wait for something else than a runner. */
+  /**
+   * The number of jobs that are neither running nor final, including those that wait for something other than a runner.
+   */
   readonly queued: number | null;
-  /** Of the inputs of unfinished jobs and of schedules, the outputs of kept jobs, and names such as caches and images. */
+  /**
+   * The size of the inputs of unfinished jobs and of schedules, the outputs of kept jobs, and named content such as
+   * caches and images.
+   */
   readonly storageBytes: number | null;
-  /** Of the logs of kept jobs. */
+  /** The size of the logs of kept jobs. */
   readonly logBytes: number | null;
-  /** Per second, at each node. */
+  /** The number of requests per second at each node. */
   readonly requests: number | null;
 }
 
 /**
- * What is set for a project. It counts for the project and everything below it: the settings of `team-a` for `team-a/web`
- * too, which may have settings of its own besides.
+ * The settings of a project. They apply to the project and everything below it: those of `team-a` also apply to
+ * `team-a/web`, which may have settings of its own as well.
  */
 export interface ProjectSettings {
-  /** Its share of the cluster relative to the other projects beside it. */
+  /** The project's share of the cluster relative to its sibling projects. */
   readonly weight: number;
   readonly limits: ProjectLimits;
   /** Images are deleted when they were not used for this long. Absent: as in the project above, or never. */
@@ -52,8 +57,8 @@ export function changeProject(settings: ProjectSettings, change: ProjectChange):
 }
 
 /**
- * The project that contains this one: `team-a` for `team-a/web`. Null: none does. Of names with more levels than
- * settings can have, only so many count.
+ * Returns the project that contains this one, such as `team-a` for `team-a/web`, or null for a top-level project.
+ * Levels beyond `projectLevels` cannot have settings, and are skipped.
  */
 export function projectAbove(name: string): string | null {
   let end = -1;
@@ -65,13 +70,13 @@ export function projectAbove(name: string): string | null {
   return end === -1 ? null : name.slice(0, end);
 }
 
-/** The outermost project that contains this one, or the project itself: `team-a` for `team-a/web/ui`. */
+/** Returns the outermost project that contains this one, or the project itself: `team-a` for `team-a/web/ui`. */
 export function topLevelOf(project: string): string {
   const end = project.indexOf('/');
   return end === -1 ? project : project.slice(0, end);
 }
 
-/** Whether the settings of `other` count for the project. */
+/** Whether the project is `other` or below it, so that the settings of `other` apply to it. */
 export function isInProject(project: string, other: string): boolean {
   return project === other || project.startsWith(`${other}/`);
 }

@@ -4,7 +4,7 @@ import { projectAbove } from './project-settings.ts';
 
 /** What the kept jobs of a project and of everything below it have stored. */
 export interface StoredBytes {
-  /** Of their output files. */
+  /** The size of the jobs' output files. */
   readonly files: number;
   readonly logs: number;
 }
@@ -18,7 +18,10 @@ export function plus(a: StoredBytes, b: StoredBytes): StoredBytes {
   return { files: a.files + b.files, logs: a.logs + b.logs };
 }
 
-/** Attempts that ended before the cluster counted have no `logBytes`, and are not subtracted later either. */
+/**
+ * Returns what these attempts have stored. Attempts that ended before the cluster counted bytes have no `logBytes`, and
+ * are neither added nor subtracted.
+ */
 export function storedBy(attempts: readonly EndedAttempt[]): StoredBytes {
   let files = 0;
   let logs = 0;
@@ -31,8 +34,8 @@ export function storedBy(attempts: readonly EndedAttempt[]): StoredBytes {
 }
 
 /**
- * The size of what the names of each project refer to, with those of everything below it. Content counts once for each
- * project, whatever the number of its names: an image has one for its digest and one for each tag.
+ * The total size of the named content of each project and of everything below it. Content counts once for each project,
+ * whatever the number of its names: an image has one for its digest and one for each tag.
  */
 export class NamedBytes {
   readonly #bytes = new Map<string, number>();
@@ -56,7 +59,7 @@ export class NamedBytes {
     this.#uses.clear();
   }
 
-  /** By how much the size of one project changes if these names come and go. */
+  /** Returns by how much the size of one project would change if these names were added and removed. */
   growth(added: readonly Named[], removed: readonly Named[]): number {
     const changes = new Map<string, { readonly bytes: number; uses: number }>();
     for (const [names, by] of [[added, 1] as const, [removed, -1] as const]) {
@@ -93,7 +96,9 @@ export class NamedBytes {
   }
 }
 
-/** Names of different sizes count apart, so that what is added can always be removed again. */
+/**
+ * Returns the key by which content is counted. It includes the size, so that a removal always subtracts what was added.
+ */
 function contentKey({ project, digest, bytes }: Named): string {
   return `${bytes} ${digest} ${project}`;
 }

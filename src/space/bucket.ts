@@ -2,26 +2,29 @@
 // list blobs. It orders the objects that describe the catalog, so that every member can build the same one.
 import type { Timestamp } from '../base/time.ts';
 
-/** What the credentials are encrypted as. No project begins with a blank. */
+/** The project and name under which the bucket's credentials are encrypted. No real project begins with a blank. */
 export const BUCKET_SECRETS_NAME = { project: ' storage', name: 'bucket' } as const;
-/** `apply` uses this value, so it can change only with the level of the cluster. */
+/** The default of `spaceBytes`. `apply` uses this value, so it can change only with the level of the cluster. */
 export const DEFAULT_BUCKET_SPACE_BYTES = 10 * 1024 ** 4;
-/** A smaller space is probably a number that lacks its unit, and would make nearly all content give way. */
+/**
+ * The minimum of `spaceBytes`. A smaller value is probably a number that lacks its unit, and would make nearly all
+ * content give way.
+ */
 export const LEAST_BUCKET_SPACE_BYTES = 1024 ** 3;
 export const TOO_LITTLE_BUCKET_SPACE = 'must be at least 1GiB; write it with its unit, such as 5TiB';
 
 export interface BucketRecord {
   /** `s3://BUCKET/PREFIX?OPTIONS`. The bucket and the prefix never change. */
   readonly address: string;
-  /** `StoredCredentials` as JSON, encrypted. Null: each member uses those of its machine. */
+  /** The encrypted JSON of `StoredCredentials`, or null if each member uses the credentials of its machine. */
   readonly sealed: string | null;
-  /** The most bytes that the blobs in the bucket may have. */
+  /** The maximum total size of the blobs in the bucket. */
   readonly spaceBytes: number;
   /** The id of the cluster that was first given the bucket. */
   readonly origin: string;
   /** The cluster that may write. A recovered one has another id, and only reads until the bucket is set again. */
   readonly clusterId: string;
-  /** As in `JournalView`. It never goes back. */
+  /** When the latest round of collection began: see `JournalView`. The value never decreases. */
   readonly round: Timestamp;
   /** The position of the latest segment, or 0. */
   readonly position: number;

@@ -14,7 +14,7 @@ export type BlobKind = (typeof BLOB_KINDS)[number];
 export const NAME_KINDS = ['caches', 'sources', 'testResults', 'replacedImages'] as const;
 export type NameKind = (typeof NAME_KINDS)[number];
 
-/** Unfinished work can hold names of these kinds: a job its image, and a test run its results. */
+/** The kinds of names that unfinished work can hold: a job holds its image, and a test run its results. */
 export const HOLDABLE_KINDS: readonly string[] = ['testResults', 'replacedImages'] satisfies NameKind[];
 
 export type SpaceKind = BlobKind | NameKind;
@@ -28,7 +28,9 @@ export const SPACE_OF_KIND: Readonly<Record<NameKind, string>> = {
 
 type KindOfNameFields = Pick<ContentName, 'space' | 'name' | 'digest' | 'replaced'>;
 
-/** Null for a lasting name, which stays until it expires or is deleted. */
+/**
+ * Returns the kind by which a name gives way, or null for a lasting name, which stays until it expires or is deleted.
+ */
 export function kindOfName({ space, name, digest, replaced }: KindOfNameFields): NameKind | null {
   if (space === IMAGE_SPACE && replaced !== true) return null;
   // Pipelines name their content by its digest. Any other name in their space was chosen by a tool, which relies on it.
@@ -49,8 +51,9 @@ export function isNameKind(kind: string): kind is NameKind {
 export type UsageKind = SpaceKind | 'work' | 'lasting' | 'expired';
 
 export interface SpaceUsage {
-  /** The most that the blobs of the member can have, and what they have. */
+  /** The maximum total size of the member's blobs. */
   readonly capacityBytes: number;
+  /** The current total size of the member's blobs. */
   readonly bytes: number;
   /** When the blobs were counted, in milliseconds since the epoch. */
   readonly countedAt: number;

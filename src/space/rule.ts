@@ -5,6 +5,7 @@ import { isInProject } from '../projects/project-settings.ts';
 import type { SpaceKind } from './kinds.ts';
 
 /**
+ * How recently content was stored or used. The two youngest ages protect it:
  * - `recent`: stored or used in the last minutes, so a job that is about to be submitted may need it.
  * - `arriving`: stored or used just now, so its copies may be unfinished, or the end of its job not committed.
  */
@@ -18,17 +19,20 @@ export interface Holding {
   readonly bytes: number;
 }
 
+/** The bytes that one holding must give up. */
 export interface Loss<Held extends Holding = Holding> {
   readonly holding: Held;
   readonly bytes: number;
 }
 
+/** How much space a store must free. */
 export interface Pressure {
-  /** The bytes to free, and how many of them are needed now. Recent content gives way only for the latter. */
+  /** The number of bytes to free. */
   readonly bytes: number;
+  /** The part of `bytes` that is needed now. Recent content within its protected part gives way only for this. */
   readonly least: number;
   readonly capacityBytes: number;
-  /** The limit `storage` in bytes, by the projects that have one. */
+  /** The limit `storage` in bytes, for each project that has one. */
   readonly quotas: ReadonlyMap<string, number>;
 }
 
@@ -67,7 +71,7 @@ export function chooseLosses<Held extends Holding>(
   return [];
 }
 
-/** The projects that hold most lose first, and within a project the largest kinds. */
+/** Divides a loss among holdings. The projects that hold most lose first, and within a project the largest kinds. */
 function divideLoss<Held extends Holding>(holdings: readonly Held[], bytes: number): readonly Loss<Held>[] {
   const projects = new Shares();
   for (const holding of holdings) projects.add(holding.project, holding.bytes);
@@ -86,13 +90,19 @@ function divideAmongKinds<Held extends Holding>(holdings: readonly Held[], bytes
   return holdings.map((holding) => ({ holding, bytes: surplus.lossOf(holding.kind) })).filter((loss) => loss.bytes > 0);
 }
 
-/** Within one project and kind, the oldest content always goes first. */
+/**
+ * Moves a loss to an older holding of the same project and kind, if there is one, because the oldest content always
+ * goes first.
+ */
 function passToOlder<Held extends Holding>(loss: Loss<Held>, older: readonly Held[]): Loss<Held> {
   const holding = older.find(({ project, kind }) => project === loss.holding.project && kind === loss.holding.kind);
   return holding === undefined ? loss : { holding, bytes: Math.min(loss.bytes, holding.bytes) };
 }
 
-/** Outputs can exceed the limit of their project, because they are stored after their jobs were accepted. */
+/**
+ * Returns the losses of the first project whose outputs exceed its limit. That can happen because outputs are stored
+ * after their jobs were accepted.
+ */
 function lossesOverQuota<Held extends Holding>(
   holdings: readonly Held[],
   quotas: Pressure['quotas'],

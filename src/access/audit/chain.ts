@@ -3,6 +3,7 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { LIMITS } from '../../base/limits.ts';
 import { AUDIT_CHAINS, type AuditChain, type AuditEnd, type AuditEnds, type AuditEntry, ofEachChain } from './entry.ts';
 
+/** The number of entries that each chain keeps. */
 export const AUDIT_LIMITS: Readonly<Record<AuditChain, number>> = {
   settings: LIMITS.auditSettings,
   access: LIMITS.auditAccess,
@@ -11,6 +12,7 @@ export const AUDIT_LIMITS: Readonly<Record<AuditChain, number>> = {
   refused: LIMITS.auditRefused,
 };
 
+/** An entry of the audit log that was changed or removed. */
 export interface AuditFault {
   readonly chain: AuditChain;
   readonly number: number;
@@ -20,8 +22,8 @@ export interface AuditFault {
 type ChainFault = Omit<AuditFault, 'chain'>;
 
 /**
- * The SHA-256 of an entry with the hash of the one before it, in hex. The bytes are a JSON array without white space, in
- * UTF-8. Its order must never change.
+ * Returns the SHA-256, in hex, of an entry together with the hash of the previous entry. The hashed bytes are a JSON
+ * array without white space, in UTF-8. The order of that array must never change.
  */
 export function hashAuditEntry(entry: Omit<AuditEntry, 'hash'>): string {
   const { previous, chain, number, at, index, principal, token, address } = entry;
@@ -42,18 +44,19 @@ export class AuditCheck {
     this.#chains = ofEachChain((chain) => new ChainCheck(ends[chain]));
   }
 
-  /** @param entry the next one of its chain, newest first */
+  /** Checks the next entry of a chain. The entries of each chain must be added newest first. */
   add(entry: AuditEntry): void {
     this.#chains[entry.chain].add(entry);
   }
 
+  /** Returns the number of entries of the chain that were checked. */
   checked(chain: AuditChain): number {
     return this.#chains[chain].checked;
   }
 
   /**
-   * The oldest fault of each chain, once all entries were added.
-   * @param ends the ends of the chains after that: what the limit has removed by then is not missing
+   * Returns the oldest fault of each chain. All entries must have been added.
+   * @param ends the ends of the chains after the check. Entries that the limit has removed by then are not missing.
    */
   faults(ends: AuditEnds): readonly AuditFault[] {
     return AUDIT_CHAINS.flatMap((chain) => {
@@ -66,7 +69,7 @@ export class AuditCheck {
 class ChainCheck {
   checked = 0;
   #oldest: ChainFault | null = null;
-  /** What the next entry must be. The hash is null if the entry after it is missing or altered. */
+  /** The number and hash that the next entry must have. The hash is null if the newer entry is missing or altered. */
   #expected: { readonly number: number; readonly hash: string | null };
 
   constructor(end: AuditEnd) {

@@ -82,37 +82,46 @@ export const AUDIT_KINDS = [
 ] as const;
 export type AuditKind = (typeof AUDIT_KINDS)[number];
 
-/** Who did what, from where, and whether it was allowed. It never contains a value of a secret, a token or a variable. */
+/**
+ * A record of who did what, from where, and whether it was allowed. It never contains the value of a secret, a token or
+ * a variable.
+ */
 export interface AuditAction {
-  /** `token:NAME`, `job:ID`, `local`, `joinToken:ID`, `identity:PROVIDER:SUBJECT`, `recovery`; `nobody` without a valid token. */
+  /**
+   * The caller: `token:NAME`, `job:ID`, `local`, `joinToken:ID`, `identity:PROVIDER:SUBJECT` or `recovery`. A caller
+   * without a valid token is `nobody`.
+   */
   readonly principal: string;
-  /** Distinguishes tokens with the same name. For a job with access to its project: that of its submitter. Null: none. */
+  /**
+   * The id of the token, which distinguishes tokens with the same name, or null if there is none. For a job with access
+   * to its project, this is the token of its submitter.
+   */
   readonly token: TokenId | null;
-  /** Of the client. Null: unknown, or there is none. */
+  /** The address of the client, or null if it is unknown or there is no client. */
   readonly address: string | null;
   /** The name of the endpoint in the API, such as `createToken`. */
   readonly action: string;
   readonly kind: string;
-  /** Ids or names, at most `AUDIT_OBJECTS_MAX`. */
+  /** The ids or names of the affected objects, at most `AUDIT_OBJECTS_MAX`. */
   readonly objects: readonly string[];
-  /** With one object, the first job of a batch: the last one. Null: no batch. */
+  /** The last job of a batch, whose first job is the only one in `objects`. Null if the action concerns no batch. */
   readonly through: string | null;
-  /** How many there are in total, or how often it was refused. */
+  /** The total number of affected objects, or the number of times that the request was refused. */
   readonly count: number;
-  /** Null: it concerns the whole cluster, or the project is not known. */
+  /** The affected project, or null if the action concerns the whole cluster or the project is unknown. */
   readonly project: string | null;
-  /** The error code with which it was refused. Null: it was allowed. */
+  /** The error code with which the request was refused, or null if it was allowed. */
   readonly refused: string | null;
 }
 
 export interface AuditEntry extends AuditAction {
   readonly chain: AuditChain;
-  /** Counts from 1 in its chain. */
+  /** The position of the entry in its chain, counted from 1. */
   readonly number: number;
   readonly at: Timestamp;
   /** The index in the replicated log. */
   readonly index: number;
-  /** The hash of the entry before it in its chain. Empty: it is the first one. */
+  /** The hash of the previous entry of the chain. It is empty for the first entry. */
   readonly previous: string;
   /** See `hashAuditEntry`. */
   readonly hash: string;
@@ -120,15 +129,19 @@ export interface AuditEntry extends AuditAction {
 
 /** The end of a chain. */
 export interface AuditEnd {
-  /** The number of the last entry. 0: there is none. */
+  /** The number of the last entry, or 0 if the chain is empty. */
   readonly number: number;
   readonly hash: string;
 }
 export type AuditEnds = { readonly [Chain in AuditChain]: AuditEnd };
 
-/** A place in all chains: the number of an entry in each, as text with dots between them, in the order of `AUDIT_CHAINS`. */
+/**
+ * A position in all chains: the number of an entry in each. As text, the numbers are separated by dots, in the order of
+ * `AUDIT_CHAINS`.
+ */
 export type AuditPosition = Readonly<Record<AuditChain, number>>;
 
+/** Builds a record with one value for each chain. */
 export function ofEachChain<Value>(valueOf: (chain: AuditChain) => Value): Record<AuditChain, Value> {
   return Object.fromEntries(AUDIT_CHAINS.map((chain) => [chain, valueOf(chain)])) as Record<AuditChain, Value>;
 }
@@ -138,7 +151,7 @@ export function compareEntries(a: AuditEntry, b: AuditEntry): number {
   return a.index - b.index || AUDIT_CHAINS.indexOf(a.chain) - AUDIT_CHAINS.indexOf(b.chain) || a.number - b.number;
 }
 
-/** The same text for allowed and for refused requests that concern one kind of object. */
+/** Returns the name of a kind of object that is the same for allowed and for refused requests. */
 export function canonicalKind(kind: string): string {
   return KINDS_OF_WORDS.get(kind) ?? kind;
 }

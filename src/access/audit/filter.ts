@@ -3,9 +3,9 @@ import { isLaterLine } from '../../base/ids.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { type AuditEntry, type AuditKind, canonicalKind } from './entry.ts';
 
-/** All that are given must match. */
+/** Conditions on entries of the audit log. An entry must meet all conditions that are given. */
 export interface AuditFilter {
-  /** Its name, as `token:ci` or `ci`, or the id of its token. */
+  /** The name of the principal, as `token:ci` or `ci`, or the id of its token. */
   readonly principal?: string | undefined;
   readonly action?: string | undefined;
   readonly kind?: AuditKind | undefined;

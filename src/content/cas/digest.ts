@@ -7,7 +7,7 @@ import { Rejection } from '../../base/errors.ts';
 export const DIGEST_FUNCTIONS = {
   sha256: { code: 1, hashBytes: 32 },
   blake3: { code: 2, hashBytes: 32 },
-  /** Members know it from level 2 of the cluster on. Only images have it. */
+  /** Members know SHA-512 from cluster level 2 on. Only images use it. */
   sha512: { code: 3, hashBytes: 64 },
 } as const;
 
@@ -46,12 +46,15 @@ const EMPTY_HASH: Readonly<Record<DigestFunction, string>> = {
 /** The blob without bytes. It is also the empty folder. */
 export const EMPTY_BLOB: BlobName = { function: 'sha256', hash: EMPTY_HASH.sha256 };
 
-/** The empty blob always exists: nobody has to upload it. */
+/** Whether this is the empty blob, which always exists and need not be uploaded. */
 export function isEmptyBlob({ function: digestFunction, hash }: BlobName): boolean {
   return hash === EMPTY_HASH[digestFunction];
 }
 
-/** @param size the size of the blob in this store; null: it is missing */
+/**
+ * Whether a stored blob satisfies the request.
+ * @param size the size of the blob in this store, or null if it is missing
+ */
 export function isWanted({ size: wanted }: WantedBlob, size: number | null): boolean {
   return size !== null && (wanted === undefined || wanted === size);
 }
@@ -81,7 +84,7 @@ export function formatDigest(digest: Digest): string {
 export function parseName(text: string): BlobName {
   const colon = text.indexOf(':');
   const written = colon === -1 ? text : text.slice(0, colon);
-  // The constant, because a part of another string is slow as a key.
+  // The constant is used instead of the parsed text, because a slice of another string is slow as a key.
   const name = FUNCTION_NAMES.find((known) => known === written);
   if (name === undefined || text.includes(':', colon + 1)) {
     throw new Rejection(
@@ -92,7 +95,10 @@ export function parseName(text: string): BlobName {
   return blobName(name, text.slice(written.length + 1));
 }
 
-/** As `parseName`, for a blob that is not part of an image. @throws Rejection `invalidRequest` */
+/**
+ * Parses the name of a blob that is not part of an image.
+ * @throws Rejection `invalidRequest`
+ */
 export function parseFileName(text: string): BlobName {
   const name = parseName(text);
   if (FILE_FUNCTIONS.includes(name.function)) return name;

@@ -46,7 +46,10 @@ const DIGEST = { hash: 1, size: 2 } as const;
 const PROPERTIES = { unixMode: 3 } as const;
 const UINT32_VALUE = { value: 1 } as const;
 
-/** @param directory with unique names that `checkName` accepts, in any order */
+/**
+ * Encodes a folder in its canonical form. The entries may be in any order, but their names must be unique and pass
+ * `checkName`.
+ */
 export function encodeDirectory({ files, directories, symlinks }: Directory): Uint8Array<ArrayBuffer> {
   const writer = new BinaryWriter();
   for (const file of inOrder(files)) {
@@ -81,7 +84,7 @@ export function decodeDirectory(bytes: Uint8Array, digestFunction: DigestFunctio
   const directories: DirectoryNode[] = [];
   const symlinks: SymlinkNode[] = [];
   const reader = new BinaryReader(bytes);
-  const take = (field: number): boolean => {
+  const readField = (field: number): boolean => {
     if (field === DIRECTORY.files) files.push(readFile(reader, digestFunction));
     else if (field === DIRECTORY.directories) directories.push(readDirectoryNode(reader, digestFunction));
     else if (field === DIRECTORY.symlinks) symlinks.push(readSymlink(reader));
@@ -89,12 +92,12 @@ export function decodeDirectory(bytes: Uint8Array, digestFunction: DigestFunctio
     return true;
   };
   try {
-    readFields(reader, take, reader.len);
+    readFields(reader, readField, reader.len);
   } catch (error) {
     throw error instanceof Rejection ? error : invalid('a folder of the tree is not a valid Directory message');
   }
   for (const nodes of [files, directories, symlinks]) expectOrder(nodes);
-  // The order has shown that the names of one kind are unique.
+  // The check of the order has shown that the names of each kind are unique.
   if (directories.length + symlinks.length > 0) expectUnique([...files, ...directories, ...symlinks]);
   return { files, directories, symlinks };
 }
@@ -225,15 +228,16 @@ function readMode(reader: BinaryReader): number | null {
 }
 
 /**
- * All messages share one reader, because creating one costs more than reading an entry.
- * @param take reads one field, or returns false for an unknown one, which is skipped
- * @param length of the message; by default, it precedes the message
+ * Reads the fields of one message. All messages share one reader, because creating a reader costs more than reading an
+ * entry.
+ * @param readField reads one field, or returns false for an unknown field, which is then skipped
+ * @param length the length of the message; by default, it is read from the bytes before the message
  */
-function readFields(reader: BinaryReader, take: (field: number) => boolean, length = reader.uint32()): void {
+function readFields(reader: BinaryReader, readField: (field: number) => boolean, length = reader.uint32()): void {
   const end = reader.pos + length;
   while (reader.pos < end && end <= reader.len) {
     const [field, type] = reader.tag();
-    if (!take(field)) reader.skip(type, field);
+    if (!readField(field)) reader.skip(type, field);
   }
   if (reader.pos !== end || end > reader.len) throw new RangeError('a field exceeds its message');
 }

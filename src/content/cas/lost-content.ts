@@ -5,11 +5,11 @@ import { type ContentRoot, entriesOf, nameOfRoot } from './walk-content.ts';
 export interface ContentSource {
   /** The blobs that are referred to and do not exist. */
   readonly missing: readonly BlobName[] | 'all';
-  /** Is asked only for folders, and only if some blobs are missing. Null: it does not exist. */
+  /** Reads a folder, or returns null if it does not exist. It is called only if some blobs are missing. */
   readBlob(name: BlobName): Promise<Uint8Array | null>;
 }
 
-/** Forgetting a folder only costs another read. */
+/** The number of folders whose result is cached. Forgetting one only costs another read. */
 const REMEMBERED_FOLDERS = 200_000;
 
 /** Decides which blobs and trees are lost. A tree is lost if anything in it is. */
@@ -23,6 +23,7 @@ export class LostContent {
     this.#missing = source.missing === 'all' ? 'all' : new Set(source.missing.map(formatName));
   }
 
+  /** Whether any of the roots is lost. */
   async hasAny(roots: readonly ContentRoot[]): Promise<boolean> {
     if (this.#missing !== 'all' && this.#missing.size === 0) return false;
     for (const { content, digest } of roots) {

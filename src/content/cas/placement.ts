@@ -9,14 +9,14 @@ import type { BlobName } from './digest.ts';
  */
 
 /**
- * All members, in descending order of preference as a holder.
- * @param members without duplicates, in any order
+ * Returns all members, in descending order of preference as a holder of the blob.
+ * @param members the members without duplicates, in any order
  */
 export function rankHolders(name: BlobName, members: readonly NodeId[]): readonly NodeId[] {
   return holderRanking(members)(name);
 }
 
-/** Like `rankHolders`, for many blobs. */
+/** Returns a function that ranks holders as `rankHolders` does, but hashes the members only once for many blobs. */
 export function holderRanking(members: readonly NodeId[]): (name: BlobName) => readonly NodeId[] {
   const folded = members.map((id) => ({ id, high: fold(id, seeds.high), low: fold(id, seeds.low) }));
   return ({ hash }) => {
@@ -28,7 +28,7 @@ export function holderRanking(members: readonly NodeId[]): (name: BlobName) => r
   };
 }
 
-/** The members that should store the blob: `copies` of them, or all if there are fewer. */
+/** Returns the members that should store the blob: `copies` of them, or all if there are fewer. */
 export function wantedHolders(name: BlobName, members: readonly NodeId[], copies: number): readonly NodeId[] {
   return rankHolders(name, members).slice(0, copies);
 }
@@ -38,21 +38,21 @@ interface Words {
   readonly low: number;
 }
 
-/** The first 8 bytes of a hash are as random as the whole hash. */
+/** Returns the first 8 bytes of a hash, which are as random as the whole hash. */
 function wordsOf(hash: string): Words {
   return { high: Number.parseInt(hash.slice(0, 8), 16), low: Number.parseInt(hash.slice(8, 16), 16) };
 }
 
 const seeds = { high: 0x811c9dc5, low: 0x9747b28c } as const;
 
-/** A score of 53 bits, computed from both halves of the hash and from the node id. */
+/** Computes a score of 53 bits from both words of the hash and from the node id. */
 function score({ high, low }: Words, id: Words): number {
   const first = mix(high ^ id.high);
   const second = mix(low ^ id.low ^ first);
   return first * 2 ** 21 + (second >>> 11);
 }
 
-/** The 32-bit FNV-1a hash of the characters. */
+/** Returns the 32-bit FNV-1a hash of the characters. */
 function fold(text: string, seed: number): number {
   let hash = seed;
   for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);

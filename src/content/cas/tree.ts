@@ -31,6 +31,7 @@ interface Folder {
   readonly files: FileNode[];
   readonly symlinks: SymlinkNode[];
   readonly folders: Map<string, Folder>;
+  /** The names of all entries of the folder, of any kind. */
   readonly taken: Set<string>;
 }
 
@@ -57,7 +58,7 @@ export function buildTree(entries: Iterable<TreeEntry>, digestOf: (bytes: Uint8A
       parent = namesIn(entry.path).slice(0, -1).reduce(folderIn, root);
       parents.set(parentPath, parent);
     }
-    place(parent, entry.path.slice(nameStart), entry);
+    addEntry(parent, entry.path.slice(nameStart), entry);
   }
   const directories = new Map<string, { readonly digest: Digest; readonly bytes: Uint8Array<ArrayBuffer> }>();
   const seal = ({ files, symlinks, folders }: Folder): Digest => {
@@ -98,7 +99,10 @@ export class TreeFolders {
     return found.directory;
   }
 
-  /** The folder to which these names lead from the root; null if there is none. @throws as `get` */
+  /**
+   * Returns the folder to which these names lead from the root, or null if there is none.
+   * @throws as `get`
+   */
   async find(root: BlobName, names: readonly string[]): Promise<BlobName | null> {
     let folder = root;
     for (const name of names) {
@@ -176,7 +180,7 @@ export async function* walkTree(
     count += files.length + symlinks.length + directories.length;
     expectWithin('treeEntries', count);
     if (directories.length > 0) expectWithin('treeDepth', depth + 1);
-    /** The index of the first of the next `length` entries that is not skipped. */
+    /** Skips what remains to be skipped of the next `length` entries, and returns the index of the first other one. */
     const firstOf = ({ length }: { readonly length: number }): number => {
       const first = Math.min(toSkip, length);
       toSkip -= first;
@@ -223,7 +227,7 @@ function namesIn(path: string): string[] {
   return names;
 }
 
-function place(folder: Folder, name: string, entry: TreeEntry): void {
+function addEntry(folder: Folder, name: string, entry: TreeEntry): void {
   if (entry.kind === 'directory') {
     folderIn(folder, name);
     return;
@@ -254,6 +258,10 @@ function emptyFolder(): Folder {
   return { files: [], symlinks: [], folders: new Map(), taken: new Set() };
 }
 
+/**
+ * Checks a measure of a tree against its limit.
+ * @throws Rejection `tooLarge`
+ */
 export function expectWithin(name: Extract<LimitName, `tree${string}`>, value: number): void {
   const limit = LIMITS[name];
   if (value <= limit) return;

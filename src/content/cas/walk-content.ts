@@ -10,13 +10,16 @@ export interface ContentRoot {
   readonly digest: string;
 }
 
-/** A file has its size if a folder declares it. The bytes of a folder were read already; null: it is missing. */
+/**
+ * A blob that a walk has found. A file has a size if a folder declares it. A folder comes with its bytes, or with null
+ * if it is missing.
+ */
 export type FoundContent =
   | { readonly kind: 'file'; readonly name: WantedBlob }
   | { readonly kind: 'folder'; readonly name: BlobName; readonly bytes: Uint8Array | null };
 
 export interface ContentWalk {
-  /** The bytes of each folder in the same order, or null for one that is missing. Errors end the walk. */
+  /** Returns the bytes of each folder in the same order, with null for a missing folder. An error ends the walk. */
   readonly read: (folders: readonly WantedBlob[]) => Promise<readonly (Uint8Array | null)[]>;
   /** The folders that were visited, as `sha256:…`. It is the only memory that grows with the content. */
   readonly visited: Pick<Set<string>, 'has'> & { add(name: string): unknown };
@@ -56,7 +59,10 @@ export async function* walkContent(
   while (unread.length > 0) yield* readNewest();
 }
 
-/** The log does not check digests. A malformed one refers to nothing, and must not stop every backup. */
+/**
+ * Parses the digest of a root, and returns the empty blob for a malformed one. The log does not check digests, and a
+ * malformed digest must not stop every backup.
+ */
 export function nameOfRoot(digest: string): BlobName {
   try {
     return parseName(digest);
@@ -66,7 +72,10 @@ export function nameOfRoot(digest: string): BlobName {
   }
 }
 
-/** A client may give any blob as the inputs of a job. One that is not a folder has no entries. */
+/**
+ * Returns the entries of a folder. A client may give any blob as the inputs of a job, so a blob that is missing or is
+ * not a folder counts as empty.
+ */
 export function entriesOf(folder: BlobName, bytes: Uint8Array | null): Directory {
   try {
     return bytes === null ? EMPTY_DIRECTORY : decodeDirectory(bytes, folder.function);

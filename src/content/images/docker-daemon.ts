@@ -1,4 +1,4 @@
-/** As Docker's own tags. Others with that word are often the names of branches. */
+/** Matches Docker's own tags for the daemon. Other tags that contain `dind` are often the names of branches. */
 const DAEMON_TAG = /^(?:\d\d(?:\.\d+)*-)?dind(?:-rootless|-alpine[\d.]*)?$/;
 
 /** Whether the image of a service is a Docker daemon, in any registry. Most tags of `docker` are, such as `latest`. */

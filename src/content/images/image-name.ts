@@ -3,8 +3,9 @@ import { canonicalName, type Repository, repositoryOf } from './repository.ts';
 const DEFAULT_TAG = 'latest';
 
 /**
- * Stands for the cluster's registry, whose address differs between machines. The domain is reserved (RFC 2606). Members
- * below level 4 refuse this spelling, so they never put it into the log, where newer ones would judge it differently.
+ * The host name that stands for the cluster's registry, whose address differs between machines. The domain is reserved
+ * (RFC 2606). Members below level 4 refuse this spelling, so they never put it into the log, where newer members would
+ * interpret it differently.
  */
 export const REGISTRY_PLACEHOLDER = 'QUORATE_REGISTRY.invalid';
 
@@ -20,9 +21,9 @@ export interface ImageReference {
 }
 
 /**
- * The image of the cluster's registry that a job may mean; null for names with the address of another registry, and for
- * those with one part, such as `debian:12`: they are images of Docker Hub that everybody knows, and must not be replaced
- * by anyone who may push to this cluster.
+ * Returns the image of the cluster's registry that a job may mean by this name. Returns null for a name with the
+ * address of another registry, and for a name of one part, such as `debian:12`. The latter are well-known images of
+ * Docker Hub, which those who may push to this cluster must not be able to replace.
  */
 export function clusterImage(image: string): ImageReference | null {
   const { name, reference } = splitImage(image);
@@ -34,9 +35,9 @@ export function clusterImage(image: string): ImageReference | null {
 
 /** A repository of another registry. */
 export interface MirroredRepository {
-  /** As names of images begin: `docker.io`, `registry.example:5000`. */
+  /** The registry as it appears at the start of an image's name, such as `docker.io` or `registry.example:5000`. */
   readonly registry: string;
-  /** Its name there, such as `library/debian`. */
+  /** The name of the repository in that registry, such as `library/debian`. */
   readonly path: string;
 }
 
@@ -51,19 +52,19 @@ export function isRegistry(part: string): boolean {
   return /[.:]/.test(part);
 }
 
-/** `docker.io/debian` is the same repository as `docker.io/library/debian`. */
+/** Returns a repository of another registry in its canonical form: `docker.io/debian` is `docker.io/library/debian`. */
 export function repositoryAt(registry: string, path: string): MirroredRepository {
   return { registry, path: registry === 'docker.io' && !path.includes('/') ? `library/${path}` : path };
 }
 
-/** @param image with its registry */
+/** Parses the name of an image that begins with its registry. */
 export function mirroredImage(image: string): MirroredReference {
   const { name, reference } = splitImage(image);
   const at = name.indexOf('/');
   return { repository: repositoryAt(name.slice(0, at), name.slice(at + 1)), reference };
 }
 
-/** The name without a tag, and with its registry unless it may be an image of this cluster. */
+/** Returns the name without a tag, and with its registry unless it may be an image of this cluster. */
 export function fullName(image: string): string {
   const { name } = splitImage(image);
   if (isClusterOnly(name)) return canonicalName(repositoryOf(name.slice(REGISTRY_PLACEHOLDER.length + 1)));

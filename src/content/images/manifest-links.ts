@@ -6,20 +6,20 @@ export const INDEX_ATTRIBUTE = { lists: 'manifests' } as const;
 
 const NONE: ReadonlySet<string> = new Set();
 
-/** The names of a repository, and those that refer to its manifests by the digest of the manifest. */
+/** The index of one repository: its manifests, and for the digest of each manifest the names that refer to it. */
 export interface RepositoryLinks {
   readonly project: string;
   readonly path: string;
   /** The names of its manifests. */
   readonly manifests: Set<string>;
-  /** How many of its manifests list a blob or another manifest. */
+  /** For each blob or manifest, the number of the repository's manifests that list it. */
   readonly parts: Map<string, number>;
   readonly tags: NamesByDigest;
-  /** The manifests that list it. */
+  /** For each manifest, the indexes that list it. */
   readonly indexes: NamesByDigest;
   /** The `indexes` that are not replaced. */
   readonly lastingIndexes: NamesByDigest;
-  /** The manifests with it as their subject, such as signatures. */
+  /** For each manifest, the manifests that have it as their subject, such as signatures. */
   readonly referrers: NamesByDigest;
 }
 
@@ -31,7 +31,7 @@ interface Link {
 export type ManifestDeletion =
   | { readonly kind: 'possible'; readonly names: readonly ContentName[] }
   | { readonly kind: 'unknown' }
-  /** The index would be incomplete. */
+  /** The manifest cannot be deleted, because an index lists it and would become incomplete. */
   | { readonly kind: 'listed'; readonly index: string };
 
 export function isIndex({ attributes }: Pick<ContentName, 'attributes'>): boolean {
@@ -39,11 +39,12 @@ export function isIndex({ attributes }: Pick<ContentName, 'attributes'>): boolea
 }
 
 /**
- * Finds what a repository has and what refers to a manifest without a search through all images, since there may be tens
- * of thousands. It is derived from the names for content, and in no certain order.
+ * An index that finds the contents of a repository and the references to a manifest without a search through all
+ * images, of which there may be tens of thousands. It is derived from the names for content, and its order is
+ * unspecified.
  */
 export class ManifestLinks {
-  /** Only those that have a name. */
+  /** The repositories that have at least one name. */
   readonly #repositories = new Map<string, RepositoryLinks>();
 
   get isEmpty(): boolean {
@@ -62,7 +63,7 @@ export class ManifestLinks {
     return this.#repositories.values();
   }
 
-  /** Names that are not those of images are ignored. */
+  /** Adds a name to the index, unless it is not the name of an image. */
   add(name: ContentName): void {
     if (!isImage(name)) return;
     const known = this.of(name.project, pathOfImage(name.name));
@@ -154,17 +155,17 @@ function count(counts: Map<string, number>, digests: readonly string[], by: 1 | 
   }
 }
 
-/** A project contains no blank. */
+/** Returns the key of a repository. Keys are unique, because a project contains no blank. */
 function repositoryKey(project: string, path: string): string {
   return `${project} ${path}`;
 }
 
 /**
- * The names that a repository loses with a manifest: it and its tags, and what has no other use: manifests that only it
- * lists, such as those for each platform, and those that refer to it, such as signatures. It looks only at these, because
- * many manifests may be deleted at once.
- * @param names of the images of a project
- * @param path of the repository in the project
+ * Returns the names that a repository loses when a manifest is deleted. These are the manifest, its tags, and the
+ * manifests that have no other use: those that only it lists, such as one for each platform, and those that refer to
+ * it, such as signatures. No other names are visited, because many manifests may be deleted at once.
+ * @param names the names of the images of a project
+ * @param path the path of the repository in the project
  */
 export function manifestDeletion(
   names: Pick<ReadonlyMap<string, ContentName>, 'get'>,
@@ -194,7 +195,10 @@ export function manifestDeletion(
   return { kind: 'possible', names: lost.map((name) => names.get(name)).filter((name) => name !== undefined) };
 }
 
-/** Members that have loaded the state hold it in another order than those that have applied the log. */
+/**
+ * Sorts names, because members that have loaded the state hold them in another order than members that have applied the
+ * log.
+ */
 function inOrder(names: Iterable<string>): readonly string[] {
   return [...names].toSorted();
 }

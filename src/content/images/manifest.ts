@@ -10,7 +10,7 @@ import { parseJson } from '../../base/parse-json.ts';
 export const IMAGE_TYPE = 'application/vnd.oci.image.manifest.v1+json';
 export const INDEX_TYPE = 'application/vnd.oci.image.index.v1+json';
 
-/** RFC 6838 §4.2. It is sent back in a header. */
+/** The syntax of a media type (RFC 6838 §4.2). It is checked because the type is sent back in a header. */
 export const MEDIA_TYPE = /^[A-Za-z0-9][A-Za-z0-9!#$&^_.+-]{0,126}\/[A-Za-z0-9][A-Za-z0-9!#$&^_.+-]{0,126}$/;
 
 const text = z.string().max(256).nullish();
@@ -21,7 +21,7 @@ const descriptor = z.object({
   /** Where clients may get a layer that its registry need not store. */
   urls: z.array(z.string()).nullish(),
   platform: z.object({ os: text, architecture: text, variant: text.catch(undefined) }).nullish(),
-  // These only help to choose an image, so a registry need not refuse what is wrong with them.
+  // The following fields only help to choose an image, so a registry need not refuse invalid values.
   artifactType: text.catch(undefined),
   annotations: z.record(z.string(), z.string()).nullish().catch(undefined),
 });
@@ -45,7 +45,7 @@ const schema = z.object({
 });
 
 interface AnyManifest {
-  /** Null: it does not say. */
+  /** The media type that the manifest declares, or null if it declares none. */
   readonly mediaType: string | null;
   readonly artifactType: string | null;
   /** The manifest to which this one refers, for example as its signature. */
@@ -55,7 +55,7 @@ interface AnyManifest {
 
 export interface ImageManifest extends AnyManifest {
   readonly kind: 'image';
-  /** Jobs can run only images that have one. */
+  /** The configuration of the image. Jobs can run only images that have one. */
   readonly config: Descriptor | null;
   readonly layers: readonly Descriptor[];
 }
@@ -84,7 +84,7 @@ export function parseManifest(bytes: Uint8Array): Manifest {
   };
   const parts = [config, layers, blobs];
   const isImage = parts.some((part) => part !== undefined && part !== null);
-  // A client that read it as the other kind would get other content.
+  // Such a manifest is ambiguous: clients that read it as an image and as an index would get different content.
   if (isImage && manifests) throw invalid('it has both layers and manifests');
   if (!isImage && manifests !== undefined) return { ...common, kind: 'index', manifests: manifests ?? [] };
   if (parts.every((part) => part === undefined)) throw invalid('it has neither layers nor manifests');
@@ -103,7 +103,10 @@ function invalid(reason: string): Rejection {
   return new Rejection('invalidRequest', `the manifest is invalid: ${reason}`);
 }
 
-/** @param announced by the client or registry that sent it */
+/**
+ * Returns the media type that the manifest declares, else the announced one, else that of its kind.
+ * @param announced the type given by the client or registry that sent the manifest
+ */
 export function mediaTypeOf({ kind, mediaType }: Manifest, announced: string | null = null): string {
   return mediaType ?? announced ?? (kind === 'index' ? INDEX_TYPE : IMAGE_TYPE);
 }

@@ -1,9 +1,9 @@
 import type { Descriptor, ImageIndex } from './manifest.ts';
 
-/** The system and the processors for which an image was built. What is empty is not known. */
+/** The operating system and the processors for which an image was built. An empty field is unknown. */
 export type Platform = NonNullable<Descriptor['platform']>;
 
-/** Names of Node.js and of `uname`, which some builders write into images. */
+/** The names that Node.js and `uname` have for architectures, which some builders write into images. */
 const ALIASES = new Map([
   ['x64', 'amd64'],
   ['x86_64', 'amd64'],
@@ -12,7 +12,7 @@ const ALIASES = new Map([
   ['i386', '386'],
 ]);
 
-/** The variant that every processor of an architecture has, and its predecessor with 32 bits. */
+/** For each architecture, the variant that all its processors support, and its 32-bit predecessor. */
 const FAMILIES = new Map([
   ['amd64', { baseline: 1, predecessor: '386' }],
   ['arm64', { baseline: 8, predecessor: 'arm' }],
@@ -21,7 +21,7 @@ const FAMILIES = new Map([
 const RUNNABLE_TYPE =
   /^application\/vnd\.(oci\.image\.(manifest|index|config)|docker\.(distribution\.manifest(\.list)?|container\.image))\.v\d\+json$/;
 
-/** As images name it: `amd64`, `arm64`. */
+/** Returns the name that images use for an architecture, such as `amd64` or `arm64`. */
 export function architectureOf(name: string): string {
   const lower = name.toLowerCase();
   return ALIASES.get(lower) ?? lower;
@@ -38,8 +38,8 @@ export function canRun(platform: Platform, architecture: string): boolean {
 }
 
 /**
- * The entry of an index for Linux on these processors, or null. Of several variants it is the oldest, so that all
- * machines of an architecture run the same image. An entry without a platform is the last choice.
+ * Returns the entry of an index for Linux on this architecture, or null. The oldest of several variants is chosen, so
+ * that all machines of an architecture run the same image. An entry without a platform is the last choice.
  */
 export function forArchitecture(index: ImageIndex, architecture: string): Descriptor | null {
   const baseline = FAMILIES.get(architecture)?.baseline ?? 0;
@@ -52,7 +52,7 @@ export function forArchitecture(index: ImageIndex, architecture: string): Descri
   return fitting.toSorted((a, b) => rankOf(a) - rankOf(b))[0] ?? null;
 }
 
-/** The entries of an index without attestations, signatures and other artifacts. */
+/** Returns the entries of an index without attestations, signatures and other artifacts. */
 export function imagesIn({ manifests }: ImageIndex): readonly Descriptor[] {
   return manifests.filter(
     ({ mediaType, artifactType, annotations, platform }) =>

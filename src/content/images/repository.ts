@@ -6,9 +6,9 @@ import { IMAGE_SPACE, type NameReference } from '../content-name.ts';
  * and manifests. Neither a path nor a tag contains `:` or `@`.
  */
 export interface Repository {
-  /** As clients write it. */
+  /** The name as clients write it. */
   readonly name: string;
-  /** From its first part; `default` for a name of one part. */
+  /** The project that the first part of the name stands for, or `default` for a name of one part. */
   readonly project: string;
   readonly path: string;
 }
@@ -18,7 +18,7 @@ const DEFAULT_PROJECT = 'default';
 const PLAIN_PART = /^[a-z0-9]+(?:(?:__?|-+)[a-z0-9]+)*$/;
 const ESCAPED_START = 'project_2f';
 
-/** `app` is the same repository as `default/app`. */
+/** Parses the name of a repository. `app` is the same repository as `default/app`. */
 export function repositoryOf(name: string): Repository {
   const end = name.indexOf('/');
   if (end === -1) return { name, project: DEFAULT_PROJECT, path: name };
@@ -30,8 +30,8 @@ export function canonicalName({ project, path }: Pick<Repository, 'project' | 'p
 }
 
 /**
- * The first part of the names of a project's images, escaped where necessary: `project_2fa.2fb` for `a/b`. That cannot
- * mean anything else, since it has a dot, unlike a plain part, and an underscore, unlike the address of a registry.
+ * Returns the first part of the names of a project's images, escaped where necessary: `project_2fa.2fb` for `a/b`. The
+ * escaped form is unambiguous: unlike a plain part it has a dot, and unlike a registry's address it has an underscore.
  */
 export function projectPart(project: string): string {
   if (PLAIN_PART.test(project)) return project;
@@ -50,22 +50,25 @@ export function isDigest(reference: string): boolean {
   return reference.includes(':');
 }
 
-/** The beginnings of the names of all tags and of all manifests. */
+/** Returns the prefixes of the names of a repository's tags and of its manifests. */
 export function prefixesOf({ path }: Pick<Repository, 'path'>): { readonly tags: string; readonly manifests: string } {
   return { tags: `${path}:`, manifests: `${path}@` };
 }
 
-/** @param name of a tag or a manifest in the replicated state */
+/** Returns the repository's path from the name that a tag or a manifest has in the replicated state. */
 export function pathOfImage(name: string): string {
   return name.slice(0, name.search(/[:@]/));
 }
 
-/** @param name of a tag or a manifest in the replicated state */
+/** Whether a name in the replicated state is that of a manifest, and not of a tag. */
 export function isManifestName(name: string): boolean {
   return name.includes('@');
 }
 
-/** The name of an image in the replicated state. @param reference a tag or a digest */
+/**
+ * Returns the name of an image in the replicated state.
+ * @param reference a tag or a digest
+ */
 export function nameOfImage({ project, path }: Pick<Repository, 'project' | 'path'>, reference: string): NameReference {
   const { tags, manifests } = prefixesOf({ path });
   return { space: IMAGE_SPACE, project, name: `${isDigest(reference) ? manifests : tags}${reference}` };
