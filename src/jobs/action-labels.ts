@@ -6,7 +6,7 @@ export const ACTION_LABEL = 'action';
 /** The label that names the build of an action, so that `quorate job list --label invocation=…` lists a build. */
 export const BUILD_LABEL = 'invocation';
 
-/** Null: the job is not an action, or its client has not named its build. */
+/** Returns the build of an action, or null if the job is not an action or its client has not named the build. */
 export function buildOf({ labels }: Pick<JobSpec, 'labels'>): string | null {
   return labels?.[ACTION_LABEL] === undefined ? null : (labels[BUILD_LABEL] ?? null);
 }

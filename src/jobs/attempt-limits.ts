@@ -6,26 +6,26 @@ import type { QueueSettings } from './queue-settings.ts';
 
 /** What all processes of an attempt may use together. */
 export interface AttemptLimits {
-  /** Its share while other jobs compete for the processors, in thousandths of a processor. */
+  /** The attempt's share while other jobs compete for the processors, in thousandths of a processor. */
   readonly cpuShareMilli: number;
-  /** The most that it gets even if processors are idle; null: no limit. */
+  /** The most that the attempt gets even if processors are idle, in thousandths of a processor. Null means no limit. */
   readonly cpuQuotaMilli: number | null;
   readonly memoryBytes: number | null;
-  /** Together with their threads; null: no limit. */
+  /** The maximum number of processes and threads. Null means no limit. */
   readonly processes: number | null;
 }
 
-/** As in `limits` of the spec. */
+/** The names of the fields in a spec's `limits`. */
 export const LIMIT_NAMES = ['memory', 'cpu', 'processes'] as const;
 export type LimitName = (typeof LIMIT_NAMES)[number];
 
-/** The limits that are set. */
+/** Returns the names of the limits that are set. */
 export function limitNames({ memoryBytes, cpuQuotaMilli, processes }: AttemptLimits): readonly LimitName[] {
   const values = { memory: memoryBytes, cpu: cpuQuotaMilli, processes };
   return LIMIT_NAMES.filter((name) => values[name] !== null);
 }
 
-/** Those of a job that asks for nothing. */
+/** The limits of a job whose spec names neither resources nor limits. */
 export const USUAL_LIMITS: AttemptLimits = {
   cpuShareMilli: 1000,
   cpuQuotaMilli: null,
@@ -33,7 +33,10 @@ export const USUAL_LIMITS: AttemptLimits = {
   processes: null,
 };
 
-/** @param memory whether the requested memory is a limit, too */
+/**
+ * Returns the limits for the attempts of a job.
+ * @param memory whether the requested memory is a limit, too
+ */
 export function attemptLimits(
   { spec, plan }: Pick<Job, 'spec' | 'plan'>,
   memory: NonNullable<QueueSettings['memory']>,

@@ -38,22 +38,25 @@ export const batchLineSchema = jobSpecSchema
 
 export type BatchLineSpec = z.infer<typeof batchLineSchema>;
 
-/** The `ref` of a line whose spec may be invalid. Lines that refer to an invalid line are refused because of it. */
+/**
+ * Returns the `ref` of a line whose spec may be invalid, so that lines which refer to an invalid line can be refused
+ * for that reason.
+ */
 export function refOfLine(input: unknown): string | null {
   if (typeof input !== 'object' || input === null || !('ref' in input)) return null;
   const checked = lineName.safeParse(input.ref);
   return checked.success ? checked.data : null;
 }
 
-/** The `ref`s in `dependsOn`, each with its position there. */
+/** Returns the `ref`s in `dependsOn`, each with its position there. */
 export function refsIn({ dependsOn = [] }: BatchLineSpec): readonly { readonly name: string; readonly at: number }[] {
   return dependsOn.flatMap(({ ref }, at) => (ref === undefined ? [] : [{ name: ref, at }]));
 }
 
 /**
- * The job spec of a line, with job ids in place of `ref`s.
- * @throws Rejection `invalidRequest` when it names a job twice, or takes the outputs of a job that it does not depend
- *   on
+ * Returns the job spec of a line, with job ids in place of `ref`s.
+ * @throws Rejection `invalidRequest` when the line names a job twice, or takes the outputs of a job that it does not
+ *   depend on
  */
 export function resolveLine(
   { ref: _, dependsOn, inputs, ...rest }: BatchLineSpec,

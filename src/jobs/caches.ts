@@ -7,7 +7,7 @@ import { relativePath } from './files.ts';
 
 /** Folders that a job finds as earlier jobs of its project left them. */
 
-/** With the value `true`, it marks a job of a protected ref. A job cannot give it to others unless it has it itself. */
+/** The label whose value `true` marks a job of a protected ref. Only a job that has the label can give it to others. */
 export const PROTECTED_LABEL = 'ref.protected';
 
 export function isOfProtectedRef(spec: { readonly labels?: Readonly<Record<string, string>> | undefined }): boolean {
@@ -68,7 +68,7 @@ export const cachesSchema = z
     'must not have keepTimes for a resident cache',
   );
 
-/** The folders of a relative path, without what changes nothing: `./a//b/` is `a/b`. */
+/** Splits a relative path into its names, without empty parts and `.`: `./a//b/` gives `a` and `b`. */
 export function namesOfPath(path: string): readonly string[] {
   return path.split('/').filter((name) => name !== '' && name !== '.');
 }

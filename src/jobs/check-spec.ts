@@ -11,7 +11,7 @@ import { type JobSpec, jobSpecSchema } from './spec.ts';
 
 const { command, env, workdir, inputs, outputs, constraints } = jobSpecSchema.shape;
 const path = relativePathUpTo(LIMITS.treePathBytes);
-/** What an operating system accepts. */
+/** Any name of a variable that an operating system accepts. */
 const variableName = text.regex(/^[^=]+$/, 'must be the name of a variable, without "="');
 
 /**

@@ -5,7 +5,10 @@ import type { JobSpec } from './spec.ts';
 /** The demand of a job whose spec does not name any resources. */
 const DEFAULT_DEMAND: Resources = { ...ZERO, cpuMilli: 1000 };
 
-/** @throws Rejection `invalidRequest` for a size that cannot be parsed */
+/**
+ * Returns the resources that a spec asks for.
+ * @throws Rejection `invalidRequest` for a size that cannot be parsed
+ */
 export function demandFromSpec(resources: JobSpec['resources']): Resources {
   if (resources === undefined) return DEFAULT_DEMAND;
   const { cpu, memory, gpu, disk, custom } = resources;

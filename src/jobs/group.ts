@@ -15,7 +15,7 @@ export interface Enclosure extends Pick<JobSpec, 'network' | 'secrets'>, Pick<Jo
 
 /** The rights with which the jobs of a group were written. */
 export interface Author extends Rights {
-  /** Absent: it is not a job with access to its project. */
+  /** The job that wrote them. Absent unless the author is a job with access to its project. */
   readonly job?: Enclosure & { readonly depth: number; readonly ofProtectedRef?: true };
 }
 
@@ -35,11 +35,14 @@ export interface GroupSpec {
 export interface GroupCancellation {
   readonly at: Timestamp;
   readonly by: string;
-  /** The highest job sequence that it applies to. A job that a client retries later has a higher one, and runs. */
+  /** The highest job sequence that is cancelled. A job that a client retries later has a higher one, and runs. */
   readonly through?: number;
 }
 
-/** The time of the last renewal is not in the state: only the leader knows it. */
+/**
+ * The lease that a group's owner must renew. The time of the last renewal is not in the state: only the leader knows
+ * it.
+ */
 export interface GroupLease {
   readonly durationMs: number;
   /** `released`: the group finished or was cancelled in time. Jobs that are retried after that need no owner. */
@@ -49,15 +52,15 @@ export interface GroupLease {
 interface GroupBase extends GroupSpec {
   readonly id: GroupId;
   readonly createdBy: string;
-  /** Those of its creator, if they limit its jobs. Absent below level 3. */
+  /** The rights of the group's creator, if they limit its jobs. Absent below level 3. */
   readonly rights?: Author;
-  /** It belongs to the pipeline with its id, and is kept as long as that. */
+  /** Set if the group belongs to the pipeline with the same id, and is kept as long as that pipeline. */
   readonly pipeline?: true;
   readonly createdAt: Timestamp;
   readonly counts: GroupCounts;
   /** The request that cancelled all its jobs; null: there was none. */
   readonly cancelled: GroupCancellation | null;
-  /** Absent: its jobs run without an owner. */
+  /** Absent if the group's jobs run without an owner. */
   readonly lease?: GroupLease;
   /** The log index of the entry that last changed it. */
   readonly index: number;
@@ -67,7 +70,9 @@ interface GroupBase extends GroupSpec {
 export type Group =
   | (GroupBase & {
       readonly state: 'open';
-      /** Since when all its jobs are final. Absent: some are not, or the cluster had level 1 then. */
+      /**
+       * The time since which all jobs are final. Absent if some are not, or if the cluster had level 1 at that time.
+       */
       readonly idleSince?: Timestamp;
     })
   | (GroupBase & { readonly state: 'closed' })
@@ -94,7 +99,7 @@ export function reopenGroup(group: Group, now: Moment): Group {
   return { ...rest, ...reopened };
 }
 
-/** Records since when an open group has no unfinished jobs: it is removed when that lasts too long. */
+/** Records since when an open group has had no unfinished jobs. A group that is idle for too long is removed. */
 export function noteIdle(group: Group, now: Moment): Group {
   if (group.state !== 'open') return group;
   if (unfinishedOf(group) === 0) return { ...group, idleSince: now.at };
@@ -103,7 +108,7 @@ export function noteIdle(group: Group, now: Moment): Group {
   return busy;
 }
 
-/** When the group is removed; null: not while it is as it is. */
+/** Returns the time at which the group is removed, or null if it does not expire in its current state. */
 export function expiryOf(group: Group): Timestamp | null {
   if (group.pipeline) return null;
   if (group.state === 'finished') return group.finishedAt + LIMITS.groupTtlMs;
@@ -120,24 +125,24 @@ export function cancelGroup(group: Group, by: string, through: number, now: Mome
   return closeGroup({ ...endLease(group, 'released'), cancelled: { at, by: first, through }, index: now.index }, now);
 }
 
-/** The duration of the group's lease; null unless the group has one that must be renewed. */
+/** Returns the duration of the group's lease, or null unless the group has a lease that must be renewed. */
 export function heldLeaseMs({ lease }: Group): number | null {
   return lease?.state === 'held' ? lease.durationMs : null;
 }
 
-/** A lease ends only once. */
+/** Ends the group's lease if it is still held. A lease that has ended keeps its state. */
 export function endLease(group: Group, state: 'released' | 'expired'): Group {
   return group.lease?.state === 'held' ? { ...group, lease: { ...group.lease, state } } : group;
 }
 
-/** Null unless the lease of the group has expired. */
+/** Returns a refusal if the lease of the group has expired, and otherwise null. */
 export function refuseIfExpired({ id, lease }: Group): Refusal | null {
   if (lease?.state !== 'expired') return null;
   const reason = `its lease was not renewed for ${formatDuration(lease.durationMs)}`;
   return refuse('leaseExpired', `the group ${id} was cancelled, because ${reason}`);
 }
 
-/** The cancellation that keeps a job of the group from being queued; null: it may be queued. */
+/** Returns the cancellation that keeps a job of the group from being queued, or null if the job may be queued. */
 export function cancellationFor(
   group: Group | undefined,
   { sequence }: Pick<Job, 'sequence'>,
@@ -146,7 +151,10 @@ export function cancellationFor(
   return cancelled !== null && sequence <= (cancelled.through ?? 0) ? cancelled : null;
 }
 
-/** @param before null for a job that was just added to the group */
+/**
+ * Updates the counts of a group after one of its jobs has changed its state.
+ * @param before null for a job that was just added to the group
+ */
 export function countJob(group: Group, before: Job['state'] | null, after: Job['state'], now: Moment): Group {
   const counts = { ...group.counts, [after]: group.counts[after] + 1 };
   if (before !== null) counts[before] -= 1;

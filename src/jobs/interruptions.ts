@@ -7,29 +7,31 @@ import { runnerLeft } from './retry.ts';
 
 /** What becomes of a job whose attempt has ended together with its machine. */
 
-/** The jobs that learn why one machine has ended, so that no entry takes long. */
+/** The maximum number of jobs that record why one machine has ended, so that no log entry takes long to apply. */
 export const INTERRUPTED_PER_MACHINE = 256;
 
-/** A worker stops this much before the end that the cluster knows, if its registration was slow. */
+/** A worker whose registration was slow may stop this much earlier than the end time that the cluster knows. */
 const DEADLINE_TOLERANCE_MS = 5_000;
 /** Separates the reason of an attempt from what its pool says about its machine. */
 const ABOUT_MACHINE = '; the machine ';
 const AT_DEADLINE = 'its machine reached the end of its lifetime';
 
+/** Whether the attempt was lost together with its runner, or ended because the runner left as planned. */
 export function isInterrupted(attempt: EndedAttempt): boolean {
   return attempt.outcome === 'lost' && (attempt.lostWith !== undefined || runnerLeft(attempt));
 }
 
 /**
- * Where planned ends are limited. `byCause`: on the machine of a pool, which a job can get evicted, and at the end of a
- * lifetime, which a job can outlast. Other runners are stopped by their operators.
+ * Which planned ends count against a job's limit. With `byCause`, only those count that the job may have caused: on the
+ * machine of a pool, which a job can get evicted, and at the end of a lifetime, which a job can outlast. Other runners
+ * are stopped by their operators.
  */
 export type PlannedEndRules = 'everywhere' | 'byCause';
 
 /**
  * Ends a job that was interrupted too often, or chooses a precaution for its next attempt.
- * @param job as its retry policy has left it
- * @param worker on which its last attempt ran; empty for other runners
+ * @param job the job after its retry policy was applied
+ * @param worker the worker on which the last attempt ran; empty for other runners
  */
 export function afterInterruption(
   job: Job,
@@ -43,7 +45,7 @@ export function afterInterruption(
   const isDeadline = runnerLeft(last) && now.at >= endsAt - DEADLINE_TOLERANCE_MS;
   const reason = isDeadline ? `${last.reason}: ${AT_DEADLINE}` : last.reason;
   const next = { ...job, past: job.past.with(-1, { ...last, reason }) };
-  // The engine reports the end of the last machine only after the job is final.
+  // The engine reports why the last machine ended only after the job is final, so an earlier, similar end is cited.
   const alike = job.past.filter((one) => runnerLeft(one) === runnerLeft(last) && !one.reason?.includes(AT_DEADLINE));
   const explained = isDeadline ? undefined : alike.findLast((one) => one.reason?.includes(ABOUT_MACHINE));
   const hint = machine === undefined || isDeadline ? '' : `. The pool's manager logs why the machine ${machine} ended`;
@@ -60,7 +62,10 @@ export function afterInterruption(
   return isSuspect ? withPrecaution(next, { kind: 'apart' }) : next;
 }
 
-/** A job can end its machine before it starts, for example with inputs that fill the disk. */
+/**
+ * Returns the reason if the job has had too many planned ends, and otherwise null. Attempts that never started have a
+ * limit too, because a job can end its machine before it starts, for example with inputs that fill the disk.
+ */
 function limitReached({ past, plan }: Job): string | null {
   const planned = past.filter(runnerLeft);
   const started = planned.filter(({ startedAt }) => startedAt !== null);
@@ -71,14 +76,16 @@ function limitReached({ past, plan }: Job): string | null {
   return reached(started.length, 'plannedEnds') ?? reached(planned.length - started.length, 'plannedEndsUnstarted');
 }
 
-/** @param precaution null removes it */
+/** Sets the precaution in both the job and its plan, or removes it if it is null. */
 export function withPrecaution<J extends Job>(job: J, precaution: Precaution | null): J {
   const { precaution: _, ...rest } = job;
   const { precaution: __, ...plan } = job.plan;
   return (precaution === null ? { ...rest, plan } : { ...rest, precaution, plan: { ...plan, precaution } }) as J;
 }
 
-/** Adds what a pool says about the end of a machine to the attempt that ended with it, in place of what it said before. */
+/**
+ * Adds a pool's message about the end of a machine to the attempt that ended with it, replacing any earlier message.
+ */
 export function withEndOfMachine(
   job: Job,
   { name, worker, message }: { readonly name: string; readonly worker?: string; readonly message?: string },

@@ -12,7 +12,10 @@ import type { Constraint } from '../resources/constraint.ts';
 export const ISOLATIONS = ['process', 'sandbox', 'image'] as const;
 export type Isolation = (typeof ISOLATIONS)[number];
 
-/** Parts of a path, possibly after a registry and before a tag or digest. Excludes options and paths of the machine. */
+/**
+ * The syntax of an image's name: a path with an optional registry, tag and digest. It excludes command-line options and
+ * paths of the machine.
+ */
 const IMAGE_NAME =
   /^(QUORATE_REGISTRY\.invalid\/|[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]{1,5})?\/)?[a-z0-9][a-z0-9._-]*(\/[a-z0-9][a-z0-9._-]*)*(:[A-Za-z0-9_][A-Za-z0-9_.-]{0,127})?(@sha256:[0-9a-f]{64})?$/;
 export const imageName = z
@@ -75,7 +78,7 @@ const helperSchema = z.strictObject({
 /** Where a job in a sandbox or an image sees its folders. Tools write these paths into their results. */
 export const ISOLATED_PATHS = { work: '/quorate/work', outputs: '/quorate/outputs' } as const;
 
-/** The folder of `buildsFolder`: in the work folder, and in the root of a sandbox or a container. */
+/** The name of the folder of `buildsFolder`, both in the work folder and in the root of a sandbox or a container. */
 export const BUILDS_FOLDER = 'builds';
 
 /** The fields of the job spec that separate a job from others. */
@@ -126,7 +129,7 @@ interface Isolated {
   readonly command: readonly string[];
 }
 
-/** Null: the job leaves it to its queue or its machine. */
+/** Returns the isolation that a spec asks for, or null if it leaves the choice to its queue or its machine. */
 export function isolationOf({ isolation, image }: Pick<Isolated, 'isolation' | 'image'>): Isolation | null {
   return image === undefined ? (isolation ?? null) : 'image';
 }
@@ -136,13 +139,13 @@ export function isPrivileged({ services }: Pick<Isolated, 'services'>): boolean 
   return Array.isArray(services) && services.some((service) => service?.privileged !== undefined);
 }
 
-/** The names of the images of a job and its services. */
+/** Returns the names of the images of a job and its services. */
 export function imagesOf({ image, services }: Isolated): readonly string[] {
   const all = [image, ...(Array.isArray(services) ? services.map((service) => service?.image) : [])];
   return all.map((one) => (typeof one === 'object' ? one?.name : one)).filter((name) => typeof name === 'string');
 }
 
-/** The host names that the spec gives to a service. */
+/** Returns the host names that the spec gives to a service. */
 export function aliasesOf({ alias, aliases = [] }: Pick<ServiceSpec, 'alias' | 'aliases'>): readonly string[] {
   return alias === undefined ? aliases : [alias, ...aliases];
 }
@@ -150,14 +153,15 @@ export function aliasesOf({ alias, aliases = [] }: Pick<ServiceSpec, 'alias' | '
 /** The label by which a pool's machine says why a declared isolation does not work. */
 export const ISOLATION_PROBLEM_LABEL = 'isolation.problem';
 
-/** The label by which a runner says that it offers an isolation, or privileged services. */
+/** Returns the label by which a runner says that it offers an isolation, or privileged services. */
 export function isolationLabel(isolation: Isolation | 'privileged'): string {
   return `isolation.${isolation}`;
 }
 
+/** The value of an `isolationLabel` on a runner that offers the isolation. */
 export const OFFERED = 'yes';
 
-/** Met by the runners that offer the isolation. */
+/** Returns the constraint that selects the runners which offer the isolation. */
 export function isolationConstraint(isolation: Isolation | 'privileged'): Constraint {
   return { label: isolationLabel(isolation), operator: 'in', values: [OFFERED] };
 }

@@ -8,7 +8,7 @@ import type { JobSpec } from './spec.ts';
 /** The firing of a schedule that submitted a job. */
 export interface ScheduleOrigin {
   readonly name: string;
-  /** Null: it was triggered manually. */
+  /** The time for which the firing was scheduled, or null if it was triggered manually. */
   readonly due: Timestamp | null;
 }
 
@@ -30,13 +30,13 @@ export interface Usage {
   readonly cpuUserMs: number;
   readonly cpuSystemMs: number;
   /**
-   * Null when it stayed below the usage of the runner process itself: Linux counts the memory of a child from before
-   * its exec.
+   * The peak resident memory. It is null if it stayed below that of the runner process itself, because Linux counts the
+   * memory of a child from before its exec.
    */
   readonly maxRssBytes: number | null;
   /** The most memory that all processes had together, with the files that the system has cached for them. */
   readonly memoryPeakBytes?: number;
-  /** Read from disks and written to them. */
+  /** The bytes that were read from disks and written to them. */
   readonly readBytes?: number;
   readonly writtenBytes?: number;
 }
@@ -47,21 +47,24 @@ export interface Placement {
   readonly incarnation: Incarnation;
 }
 
-/** The names of a runner when it got an attempt. They outlast its record. Absent: it has none, or the level was below 5. */
+/**
+ * The names that a runner had when it got an attempt, which outlast the runner's record. A field is absent if the
+ * runner has no such name, or if the level was below 5.
+ */
 export interface RunnerNames {
   readonly runnerName?: string;
   readonly pool?: string;
 }
 
 interface AttemptBase extends RunnerNames {
-  /** Counts from 1 within the job. */
+  /** The number of the attempt within its job, counted from 1. */
   readonly attempt: number;
   readonly runner: NodeId;
-  /** At a hosted runner: the member that has its log. */
+  /** The member that has the log of an attempt at a hosted runner. */
   readonly via?: NodeId;
   readonly incarnation: Incarnation;
   readonly assignedAt: Timestamp;
-  /** Absent: it has none, or its runner chose them. */
+  /** The devices assigned to the attempt. Absent if it has none, or if its runner chose them. */
   readonly devices?: readonly AssignedDevice[];
 }
 
@@ -76,11 +79,11 @@ export interface Predecessor {
 }
 
 type LiveBase = AttemptBase & {
-  /** Absent: resources of its own are allocated to it. */
+  /** The attempt's predecessor. Absent if the attempt has resources of its own. */
   readonly takesOverFrom?: Predecessor;
-  /** It started with what the jobs above this depth lend. Absent: it needed no loan. */
+  /** The attempt started with the resources that the jobs above this depth lend. Absent if it needed no loan. */
   readonly borrowsAt?: number;
-  /** At a hosted runner: the outputs that were stored before its end. Absent: none. */
+  /** The outputs that a hosted runner has stored before the end of the attempt, if any. */
   readonly outputs?: Outputs;
 };
 
@@ -91,7 +94,7 @@ export type LiveAttempt =
 /** How an attempt ended, as reported by its runner. */
 export interface AttemptEnd {
   readonly outcome: Outcome;
-  /** Null when a signal ended it, or when it never started. */
+  /** The exit code, or null if a signal ended the attempt or it never started. */
   readonly exitCode: number | null;
   readonly signal: string | null;
   /** An explanation for users where the outcome alone is not enough, for example "command not found". */
@@ -101,14 +104,18 @@ export interface AttemptEnd {
   readonly outputs?: Outputs;
   /** The attempt wrote no output, so it has no log. Absent: it wrote some, or this is unknown. */
   readonly silent?: true;
-  /** The bytes of its log. Absent: it has neither a log nor outputs, or ended before the cluster counted them. */
+  /**
+   * The size of the log. Absent if the attempt has neither a log nor outputs, or ended before the cluster counted them.
+   */
   readonly logBytes?: number;
   /** Streams that were truncated at the log limit. Absent: none. */
   readonly cut?: readonly ('stdout' | 'stderr')[];
   /**
-   * `machine`: it could not start the attempt, or not store its files, for a reason that concerns all jobs.
-   * `preparation`: something that not all jobs need, such as an image, could not be prepared, so the attempt was not
-   * started. `stoppedRunner`: its runner was stopped as planned. Absent: none of them is known.
+   * The cause of the end, if it is known to be one of these:
+   * - `machine`: the machine could not start the attempt or store its files, for a reason that concerns all jobs.
+   * - `preparation`: something that not all jobs need, such as an image, could not be prepared, so the attempt was not
+   *   started.
+   * - `stoppedRunner`: the runner was stopped as planned.
    */
   readonly causedBy?: 'machine' | 'preparation' | 'stoppedRunner';
 }
@@ -160,7 +167,7 @@ export interface Claim {
   readonly at: Timestamp;
   readonly runner: NodeId;
   readonly incarnation: Incarnation;
-  /** When to check whether it is still needed. Absent: `CLAIM_MS` after `at`. */
+  /** When to check whether the claim is still needed. The default is `CLAIM_MS` after `at`. */
   readonly reviewAt?: Timestamp;
 }
 
@@ -178,33 +185,48 @@ export interface JobBase {
   /** The id of the principal that submitted it. */
   readonly submittedBy: string;
   readonly submittedAt: Timestamp;
-  /** Orders jobs of the same priority. A counter of all submissions and retries by clients in the cluster. */
+  /**
+   * The order among jobs of the same priority, from a counter of all submissions and retries by clients in the cluster.
+   */
   readonly sequence: number;
   readonly past: readonly EndedAttempt[];
-  /** The longest chain of its ancestors, by `parent` and `awaitedBy`: 0 for a job that is not nested. */
+  /**
+   * The length of the longest chain of ancestors, by `parent` and `awaitedBy`. It is 0 for a job that is not nested.
+   */
   readonly depth?: number;
   /** How often a client retried it after it was final. */
   readonly revivals?: number;
-  /** Absent: it was not submitted by a schedule. */
+  /** The firing that submitted the job. Absent if no schedule submitted it. */
   readonly schedule?: ScheduleOrigin;
-  /** Absent: it belongs to a single submission. */
+  /** Absent if the job belongs to a single submission. */
   readonly shared?: Shared;
-  /** It or one of its ancestors was submitted by a job of another project, so its own children get no caches. */
+  /**
+   * Set if the job or one of its ancestors was submitted by a job of another project. Its children then get no caches.
+   */
   readonly fromOtherProject?: true;
-  /** Its token is limited to projects: its children belong to the same project and have the same limits. Absent: no. */
+  /**
+   * The limits of the submitter's token, if that is limited to projects. The job's children then belong to the same
+   * project and have the same limits.
+   */
   readonly limits?: JobLimits;
-  /** With access to its project: the token whose rights it uses, by the id that it had before any rotation. */
+  /**
+   * The token whose rights a job with access to its project uses. This is the id that the token had before any
+   * rotation.
+   */
   readonly submitterToken?: TokenId | 'local';
   /**
-   * With access to its project: it is a job of a pipeline or of a GitLab server, or descends from one. It passes on only
-   * the stored private variables that it has itself.
+   * Set on a job with access to its project that is a job of a pipeline or of a GitLab server, or descends from one.
+   * Such a job passes on only the stored private variables that it has itself.
    */
   readonly inCi?: true;
-  /** Against other projects it has the default priority, not the higher one of its spec. Absent: that counts everywhere. */
+  /**
+   * Set if the job has the default priority against other projects, instead of the higher one of its spec. If absent,
+   * the priority of the spec counts everywhere.
+   */
   readonly priorityScope?: 'project';
   /** The span that it was submitted in, in the format of W3C Trace Context. Absent: none, or traces were off. */
   readonly traceparent?: string;
-  /** Absent: none. The scheduler reads it from the plan, which is not stored. */
+  /** The job's precaution, if it has one. The scheduler reads the copy in the plan, but plans are not stored. */
   readonly precaution?: Precaution;
   /** The log index of the entry that last changed it. */
   readonly index: number;
@@ -218,7 +240,10 @@ export type Wait =
   /** Another job of its resource group is queued or running, or the maximum number of jobs of its group is. */
   | { readonly why: 'resourceGroup' | 'group' };
 
-/** A field exists only in the states where it is valid. Jobs are immutable values: `apply` replaces them. */
+/**
+ * A job in one of its states. A field exists only in the states where it is valid. Jobs are immutable values: `apply`
+ * replaces them.
+ */
 export type Job =
   | (JobBase & { readonly state: 'waiting' } & Wait)
   | (JobBase & { readonly state: 'queued'; readonly queuedAt: Timestamp; readonly claim?: Claim })
@@ -257,12 +282,12 @@ export function isUnmet(job: Job): job is UnmetJob {
   return job.state === 'waiting' && job.why === 'dependencies';
 }
 
-/** When to check whether the claim is still needed. */
+/** Returns the time at which to check whether the claim is still needed. */
 export function claimReviewAt({ at, reviewAt = at + CLAIM_MS }: Claim): Timestamp {
   return reviewAt;
 }
 
-/** When the retention of a final job ends. From then on it may be purged. */
+/** Returns the time at which the retention of a final job ends. From then on the job may be purged. */
 export function keptUntil({ finalAt, plan }: FinalJob): Timestamp {
   return finalAt + plan.retentionMs;
 }

@@ -71,6 +71,7 @@ export function meetDependency(job: WaitingJob, on: JobId, outcome: FinalState, 
   return isRecordedCount(missing.length) ? { ...job, missing, index: now.index } : { ...job, missing };
 }
 
+/** Whether a job's `index` changes when this many dependencies are missing: the number is 0 or a power of two. */
 export function isRecordedCount(missing: number): boolean {
   return (missing & (missing - 1)) === 0;
 }
@@ -103,14 +104,14 @@ export function waitForTurn(job: QueuedJob, why: 'resourceGroup' | 'group', now:
   return { ...baseOf(job, now), state: 'waiting', why };
 }
 
-/** The number of the current attempt, or of the next one. */
+/** Returns the number of the current attempt, or of the next one. */
 export function attemptOf(job: Job): number {
   return job.past.length + 1;
 }
 
 interface Assignment {
   readonly placement: Placement;
-  /** The job whose resources it takes over when that one ends. Null: it gets resources of its own now. */
+  /** The job whose resources the attempt takes over when that job ends, or null if it gets resources of its own now. */
   readonly takesOverFrom: JobId | null;
   readonly names?: RunnerNames;
   readonly devices?: LiveAttempt['devices'];
@@ -138,8 +139,8 @@ export function assignJob(
 }
 
 /**
- * The attempt before this one has ended, so this one takes over its resources. If that attempt was itself waiting for
- * another, this one now waits for that other instead.
+ * Lets a successor take over the resources of its predecessor `before`, which has ended. If the predecessor was itself
+ * waiting for another attempt, the successor now waits for that attempt instead.
  */
 export function takeOverRoom(job: LiveJob, before: LiveAttempt, now: Moment): LiveJob {
   const { takesOverFrom, ...current } = job.current;
@@ -153,7 +154,7 @@ export function takeOverRoom(job: LiveJob, before: LiveAttempt, now: Moment): Li
 }
 
 /**
- * The runner hands the job back without having started it. The job returns to its place in the queue.
+ * Returns a job to its place in the queue, because its runner has handed it back without starting it.
  * @param index the job's `index` as the caller saw it; refused if the job has changed since
  */
 export function handBackJob(job: Job, index: number, now: Moment): Job | Refusal {
@@ -161,7 +162,7 @@ export function handBackJob(job: Job, index: number, now: Moment): Job | Refusal
   if (job.state !== 'assigned' || job.current.takesOverFrom === undefined)
     return refuse('wrongState', `the job is ${job.state} and does not wait for a predecessor`);
   if (job.cancel !== null) return finish(job, 'cancelled', `cancelled by ${job.cancel.by}`, now);
-  // The time of the log may have been set back since.
+  // The time of the log may have been set back since the job was queued.
   const queuedAt = Math.min(job.current.takesOverFrom.queuedAt, now.at);
   return { ...baseOf(job, now), state: 'queued', queuedAt };
 }
@@ -169,18 +170,21 @@ export function handBackJob(job: Job, index: number, now: Moment): Job | Refusal
 export interface AttemptReport {
   readonly attempt: number;
   readonly incarnation: Incarnation;
-  /** Absent: the incarnation identifies the runner. */
+  /** If absent, the incarnation alone identifies the runner. */
   readonly runner?: NodeId | undefined;
 }
 
 export interface StartReport extends AttemptReport {
-  /** By the runner's clock. */
+  /** The start time, by the runner's clock. */
   readonly at: Timestamp;
   readonly via?: NodeId;
   readonly outputs?: Outputs;
 }
 
-/** A hosted runner that continues at another member starts again there, with the time of its first start. */
+/**
+ * Records the start of the current attempt. A hosted runner that continues at another member reports the start again
+ * there, and the attempt keeps the time of its first start.
+ */
 export function startJob(job: Job, report: StartReport, now: Moment): LiveJob | Refusal {
   if (!isCurrent(job, report)) return staleAttempt(job, report);
   const { at, via = job.current.via, outputs } = report;
@@ -230,7 +234,8 @@ export interface EndReport extends AttemptReport {
 export function endJob(job: Job, report: EndReport, now: Moment, rules: RetryRules): Job | Refusal {
   if (isCurrent(job, report)) {
     const { end, endedAt } = report;
-    // A start is reported before it is known whether what surrounds the job's program could be made.
+    // A runner reports a start before it knows whether the job's environment could be set up. If the end has a
+    // `causedBy`, the earlier report of a start therefore does not count.
     const startedAt = report.startedAt ?? (end.causedBy === undefined ? startedAtOf(job.current) : null);
     const { outputs } = job.current;
     const place = { ...placeOf(job.current), ...(outputs && { outputs }) };
@@ -245,7 +250,7 @@ export function endJob(job: Job, report: EndReport, now: Moment, rules: RetryRul
   return isRepeated ? job : staleAttempt(job, report);
 }
 
-/** @param shared null: the job is no longer shared */
+/** Sets the key and holders of a shared job, or ends the sharing if `shared` is null. */
 export function shareJob(job: UnfinishedJob, shared: Shared | null, now: Moment): UnfinishedJob {
   const { shared: _, ...alone } = job;
   return { ...alone, index: now.index, ...(shared === null ? {} : { shared }) };
@@ -278,7 +283,7 @@ export interface Loss {
    * removed on purpose, which the job cannot have caused.
    */
   readonly runnersLost: number | null;
-  /** Undefined for a removed runner at level 1, which does not know these. */
+  /** Undefined for a removed runner at level 1, which has no value for that case. */
   readonly lostWith: EndedAttempt['lostWith'];
   /** How long the job waits before it is queued again. */
   readonly waitMs: number;
@@ -330,6 +335,7 @@ export function reviveJob(
   return missing === null ? { ...revived, state: 'queued', queuedAt: now.at } : waitForOthers(revived, missing, now);
 }
 
+/** Appends an ended attempt to the job, and then finishes the job or lets it try again. */
 function settle(
   job: LiveJob,
   attempt: EndedAttempt,
@@ -372,10 +378,12 @@ function queueOrWait<Base extends { readonly plan: JobPlan }>(base: Base, now: M
     : ({ ...base, state: 'queued', queuedAt: now.at } as const);
 }
 
+/** Makes the job final. */
 export function finish(job: Job, state: FinalState, reason: string | null, now: Moment): FinalJob {
   return { ...baseOf(job, now), state, finalAt: now.at, reason };
 }
 
+/** Returns the fields that a job has in every state, with the current log index. */
 function baseOf(job: Job, now: Moment) {
   const { id, spec, plan, submittedBy, submittedAt, sequence, depth = 0, past, revivals = 0 } = job;
   const { schedule, shared, fromOtherProject, limits, submitterToken, inCi, priorityScope, traceparent } = job;
@@ -403,6 +411,7 @@ function startedAtOf(current: LiveAttempt): Timestamp | null {
   return current.state === 'running' ? current.startedAt : null;
 }
 
+/** Whether the attempt runs on this runner and incarnation. */
 export function isAt(attempt: LiveAttempt, placement: Placement): boolean {
   return attempt.runner === placement.runner && attempt.incarnation === placement.incarnation;
 }

@@ -11,7 +11,9 @@ export function depthOf({ depth = 0 }: Pick<Job, 'depth'>): number {
   return depth;
 }
 
-/** The jobs that are taken to wait for this one. A parent does not wait for a child that depends on its end. */
+/**
+ * Returns the jobs that are assumed to wait for this one. A parent does not wait for a child that depends on its end.
+ */
 export function waitersOf(job: Pick<Job, 'plan' | 'depth'>): readonly JobId[] {
   if (depthOf(job) === 0) return NOBODY;
   const { parent, awaitedBy, dependsOn } = job.plan;

@@ -3,8 +3,9 @@ import { parseDuration } from '../base/units.ts';
 import type { Job } from './job.ts';
 
 /**
- * Until when the blob store is to keep outputs that are stored now. Those of a shared job get a time in the past, which
- * makes them a part of the build cache. With the short retention of actions, they would give way before any artifact.
+ * Returns the time until which the blob store should keep outputs that are stored now. The outputs of a shared job get
+ * a time in the past, which makes them a part of the build cache. With the short retention of actions, they would give
+ * way before any artifact.
  */
 export function keepOutputsUntil(
   { spec, plan, shared }: Pick<Job, 'spec' | 'plan' | 'shared'>,

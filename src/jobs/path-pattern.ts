@@ -12,7 +12,7 @@ type Part = 'anyParts' | { readonly tokens: readonly Token[]; readonly matchesDo
 
 const ANY: Token = { kind: 'any' };
 
-/** @returns null when its braces expand to more than `LIMITS.patternAlternatives` patterns */
+/** Compiles a pattern. Returns null if its braces expand to more than `LIMITS.patternAlternatives` patterns. */
 export function pathPattern(pattern: string): PathPattern | null {
   const alternatives = expandBraces(pattern)?.map((one) => one.split('/').map(readPart));
   if (alternatives === undefined) return null;
@@ -22,7 +22,10 @@ export function pathPattern(pattern: string): PathPattern | null {
   };
 }
 
-/** Unmatched braces, and braces without a comma, are literal. Returns null for too many alternatives. */
+/**
+ * Returns the patterns that the braces expand to, or null if there are too many. Unmatched braces, and braces without a
+ * comma, are literal.
+ */
 export function expandBraces(pattern: string): readonly string[] | null {
   const groups = groupsIn(pattern);
   // Each group adds at least one alternative.
@@ -129,7 +132,10 @@ interface Rules<Pattern> {
   readonly least: 0 | 1;
 }
 
-/** Backtracks only to the last wildcard: everything before it has matched as early as possible. */
+/**
+ * Whether the patterns match all items. The search backtracks only to the last wildcard, because everything before it
+ * has matched as early as possible.
+ */
 function matchesAll<Pattern>(
   patterns: readonly Pattern[],
   items: readonly string[],

@@ -14,9 +14,9 @@ import { levelConstraint } from './worker-level.ts';
 export interface JobPlan {
   readonly project: string;
   readonly queue: string;
-  /** What counts against the jobs of all projects. */
+  /** The priority that counts against the jobs of all projects. */
   readonly priority: number;
-  /** The higher priority of the spec, if that counts only against jobs of the same project. Absent: it is `priority`. */
+  /** The higher priority of the spec, if that counts only against jobs of the same project. Otherwise absent. */
   readonly projectPriority?: number;
   readonly demand: Resources;
   readonly constraints: readonly Constraint[];
@@ -24,7 +24,7 @@ export interface JobPlan {
   readonly timeoutMs: number | null;
   /** How long an attempt may run without output; null: no limit. */
   readonly idleTimeoutMs: number | null;
-  /** How long it may wait for a runner, each time it is queued. */
+  /** How long the job may wait for a runner each time it is queued. Null means no limit. */
   readonly queueTimeoutMs: number | null;
   readonly notBefore: Timestamp | null;
   /** How long the job is kept once it is final. */
@@ -38,18 +38,18 @@ export interface JobPlan {
   /** Whether cancelling the parent cancels it. */
   readonly withParent: 'cancelled' | 'detached';
   readonly resourceGroup: string | null;
-  /** That of the job, not of its spec. Absent: none. */
+  /** The job's precaution, if it has one. Unlike the other fields, it does not come from the spec. */
   readonly precaution?: Precaution;
 }
 
 /** Restricts the machines of pools for a job that has ended together with one. */
 export type Precaution =
-  /** It may have been the cause, so it shares a machine with no other project and no other such job. */
+  /** The job may have caused the end, so it shares a machine with no other project and no other such job. */
   | { readonly kind: 'apart' }
-  /** Its machine had too little time left, so it waits for one that has just joined. */
+  /** The job's machine had too little time left, so the job waits for a machine that has just joined. */
   | { readonly kind: 'newMachine' };
 
-/** `failed`: any final state except `succeeded`. */
+/** A job that must end in a certain way first. `failed` stands for any final state except `succeeded`. */
 export interface Dependency {
   readonly job: JobId;
   readonly on: 'succeeded' | 'failed' | 'finished';
@@ -59,7 +59,7 @@ export interface RetryPlan {
   /** The maximum number of further attempts after failed or timed-out ones. */
   readonly max: number;
   readonly on: readonly ('failed' | 'timedOut')[];
-  /** Null: any exit code. */
+  /** The exit codes that are retried, or null for all. */
   readonly exitCodes: readonly number[] | null;
   /** The maximum number of further attempts after lost ones; 0 with `retry: never`. */
   readonly lostMax: number;
@@ -80,7 +80,10 @@ const DEFAULT_RETRY: RetryPlan = {
 };
 const NEVER: RetryPlan = { ...DEFAULT_RETRY, lostMax: 0 };
 
-/** @throws Rejection `invalidRequest` for values that cannot be parsed; the API has validated them before */
+/**
+ * Parses a spec into its plan.
+ * @throws Rejection `invalidRequest` for values that cannot be parsed; the API has validated them before
+ */
 export function planOf(spec: JobSpec): JobPlan {
   return {
     project: spec.project ?? DEFAULT_NAME,
@@ -103,17 +106,17 @@ export function planOf(spec: JobSpec): JobPlan {
   };
 }
 
-/** The time between TERM and KILL after a cancellation; undefined: that of the runner. */
+/** Returns the time between TERM and KILL after a cancellation, or undefined for the runner's default. */
 export function cancelGraceMsOf({ cancelGracePeriod }: Pick<JobSpec, 'cancelGracePeriod'>): number | undefined {
   return durationOf(cancelGracePeriod) ?? undefined;
 }
 
-/** The plan of a job whose priority is above the default and has the scope `project`. */
+/** Returns the plan for a job whose priority is above the default and counts only within its project. */
 export function confinePriority(plan: JobPlan): JobPlan {
   return sharePlan({ ...plan, priority: DEFAULT_PRIORITY, projectPriority: plan.priority });
 }
 
-/** The priority that the spec asks for. */
+/** Returns the priority that the spec asks for. */
 export function ownPriority({ priority, projectPriority }: Pick<JobPlan, 'priority' | 'projectPriority'>): number {
   return projectPriority ?? priority;
 }
@@ -124,7 +127,7 @@ export function outranks(a: JobPlan, b: JobPlan): boolean {
   return a.project === b.project && ownPriority(a) > ownPriority(b);
 }
 
-/** Whether a job outranks any job with this `priority`, in some project. */
+/** Whether a job could outrank some job whose `priority` is `other`, at least within its own project. */
 export function mayOutrank({ priority, projectPriority }: JobPlan, other: number): boolean {
   return priority > other || (priority === other && projectPriority !== undefined);
 }

@@ -29,18 +29,18 @@ export interface QueueSettings {
   readonly strategy: Strategy;
   /** `requeue`: its jobs may be stopped and queued again, to make room for jobs of higher priority from any queue. */
   readonly preemption: 'off' | 'requeue';
-  /** For all its jobs together. */
+  /** The limits for all jobs of the queue together. */
   readonly limits: QueueLimits;
-  /** For the jobs of each project in it. */
+  /** The limits for the jobs of each project in the queue. */
   readonly projectLimits: QueueLimits;
   /**
-   * The ways in which its jobs may run. The first one that needs no image is for jobs that do not choose. Absent: all,
-   * and the machine decides.
+   * The isolations that the queue's jobs may use. Jobs that do not choose get the first one that needs no image. If
+   * absent, all are allowed and the machine decides.
    */
   readonly isolation?: readonly Isolation[];
   /**
-   * `enforce`: the memory that a job requests is also its limit. `reserve`: it is only kept free for the job. Absent: as
-   * the cluster has it (memory-rule.ts).
+   * With `enforce`, the memory that a job requests is also its limit. With `reserve`, it is only kept free for the job.
+   * If absent, the cluster's rule applies (memory-rule.ts).
    */
   readonly memory?: 'enforce' | 'reserve';
 }
@@ -49,7 +49,7 @@ export interface QueueSettings {
 export interface QueueChange extends Partial<Omit<QueueSettings, 'limits' | 'projectLimits' | 'isolation'>> {
   readonly limits?: Partial<QueueLimits>;
   readonly projectLimits?: Partial<QueueLimits>;
-  /** Null: all. */
+  /** Null allows all isolations. */
   readonly isolation?: readonly Isolation[] | null;
 }
 

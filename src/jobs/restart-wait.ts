@@ -4,8 +4,8 @@ import { extendClaim } from './lifecycle.ts';
 import { retryDelayMs } from './retry.ts';
 
 /**
- * While the time of the log was ahead, jobs got deadlines that lie too far in the future. Such a deadline is counted
- * again from now on. Returns null if the deadlines of the job are possible.
+ * Restarts a job's wait from now if its deadline lies too far in the future, which happens when the time of the log was
+ * ahead. Returns null if all deadlines of the job are plausible.
  */
 export function restartWait(job: UnfinishedJob, now: Moment): UnfinishedJob | null {
   if (job.state === 'waiting' && job.why === 'backoff') {
@@ -13,7 +13,8 @@ export function restartWait(job: UnfinishedJob, now: Moment): UnfinishedJob | nu
     return job.until > until ? { ...job, until, index: now.index } : null;
   }
   if (job.state !== 'queued') return null;
-  // Also without a `queueTimeout`: the scheduler keeps room for a large job that has been queued for long.
+  // `queuedAt` matters even without a `queueTimeout`: the scheduler reserves runners for a large job that has waited
+  // long.
   const isQueuedLater = job.queuedAt > now.at;
   const queued = isQueuedLater ? { ...job, queuedAt: now.at, index: now.index } : job;
   if (job.claim !== undefined && claimReviewAt(job.claim) > now.at + CLAIM_MS) {
@@ -22,9 +23,10 @@ export function restartWait(job: UnfinishedJob, now: Moment): UnfinishedJob | nu
   return isQueuedLater ? queued : null;
 }
 
-/** How long the job had to wait after its last attempt. */
+/** Returns how long the job had to wait after its last attempt. */
 function waitMsOf({ plan, past, id, until }: Extract<WaitingJob, { why: 'notBefore' | 'backoff' }>): number {
   const last = past.at(-1);
-  // The pace at which the jobs of lost runners are queued again is not known any more. Their end has the time of the log.
+  // The pace at which the jobs of a lost runner were queued again is no longer known. But such an attempt ended at a
+  // time of the log, so the wait is the difference between the two times.
   return last?.lostWith === undefined ? retryDelayMs(plan.retry, past, id) : Math.max(0, until - last.endedAt);
 }

@@ -11,15 +11,15 @@ import { exitCodeOfSignal } from './signal-codes.ts';
 const JITTER = 0.5;
 
 /**
- * The pause after the second attempt that was lost; it is doubled after each further one. The first one is repeated at
+ * The pause after the second lost attempt, which doubles after each further one. The first lost attempt is repeated at
  * once, because another machine may succeed.
  */
 const LOST_PAUSE_MS = 5_000;
 const LOST_PAUSE_MS_MAX = 5 * 60_000;
 
 /**
- * `level1`: an attempt that a signal terminated has no exit code, and there are no pauses after lost ones. `current`: it
- * has the exit code that shells give it.
+ * The version of the rules for retries. Under `level1`, an attempt that a signal terminated has no exit code, and there
+ * are no pauses after lost attempts. Under `current`, such an attempt has the exit code that shells give it.
  */
 export type RetryRules = 'level1' | 'current';
 
@@ -55,9 +55,9 @@ export function allowsAnotherAttempt(
 }
 
 /**
- * How long to wait before the next attempt. The backoff grows with each attempt that failed, and with each that was lost
- * while its runner was not. It is reduced by up to half, so that jobs that failed together are not retried together. The
- * random part is derived from the job and its attempt, so that every replica computes the same.
+ * Returns how long to wait before the next attempt. The backoff grows with each attempt that failed, and with each that
+ * was lost while its runner was not. It is reduced by up to half, so that jobs that failed together are not retried
+ * together. The random part is derived from the job and its attempt, so that every replica computes the same.
  */
 export function retryDelayMs(
   retry: RetryPlan,
@@ -76,13 +76,13 @@ export function retryDelayMs(
   return Math.round(whole * (1 - JITTER * draw));
 }
 
-/** How often the job was preempted. */
+/** Returns how often the job was preempted. */
 export function countPreemptions(past: readonly EndedAttempt[]): number {
   return count(past, ({ outcome }) => outcome === 'preempted');
 }
 
 /**
- * The number of attempts that were lost with a runner that did not return since. The job may have caused each of these
+ * Counts the attempts that were lost with a runner that has not returned since. The job may have caused each of these
  * losses.
  */
 export function countRunnersLost(
@@ -103,24 +103,24 @@ function isLost({ outcome }: EndedAttempt): boolean {
 }
 
 /**
- * Whether the attempt could not be started. One that ran counts as lost, whatever the cause: running it again costs as
- * much as the first time, and may not be allowed at all.
+ * Whether the attempt could not be started. An attempt that ran counts as lost, whatever the cause: running it again
+ * costs as much as the first time, and may not be allowed at all.
  */
 function failedToStart({ outcome, causedBy, startedAt }: EndedAttempt): boolean {
   return outcome === 'lost' && causedBy !== undefined && causedBy !== 'stoppedRunner' && startedAt === null;
 }
 
-/** Whether its runner left the cluster as planned, which is no loss. */
+/** Whether the attempt ended because its runner left as planned, which does not count as a loss. */
 export function runnerLeft({ lostWith, causedBy }: EndedAttempt): boolean {
   return lostWith === 'leavingRunner' || causedBy === 'stoppedRunner';
 }
 
-/** @param lost the number of lost attempts so far */
+/** Returns the pause after this many lost attempts, before jitter. */
 function lostPauseMs(lost: number): number {
   return lost < 2 ? 0 : backoffMs(lost - 2, { minMs: LOST_PAUSE_MS, maxMs: LOST_PAUSE_MS_MAX });
 }
 
-/** About how long all pauses take together after this many lost attempts. */
+/** Estimates how long all pauses take together after this many lost attempts. */
 function pausesAfter(lost: number): number {
   let sum = 0;
   for (let n = 1; n <= lost; n += 1) sum += lostPauseMs(n);

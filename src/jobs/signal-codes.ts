@@ -1,4 +1,6 @@
-/** The numbers of Linux, whichever system ran the job: every replica must compute the same. */
+/**
+ * The signal numbers of Linux. They apply whichever system ran the job, because every replica must compute the same.
+ */
 const SIGNALS: Readonly<Record<string, number>> = {
   SIGHUP: 1,
   SIGINT: 2,
@@ -25,13 +27,16 @@ const SIGNALS: Readonly<Record<string, number>> = {
   SIGSYS: 31,
 };
 
-/** The exit code that shells and container engines give a process that a signal terminated; null if it is unknown. */
+/**
+ * Returns the exit code that shells and container engines give a process that a signal terminated, or null for an
+ * unknown signal.
+ */
 export function exitCodeOfSignal(signal: string): number | null {
   const number = Object.hasOwn(SIGNALS, signal) ? SIGNALS[signal] : undefined;
   return number === undefined ? null : 128 + number;
 }
 
-/** The signal for which shells and container engines give this exit code, or null. */
+/** Returns the signal for which shells and container engines give this exit code, or null. */
 export function signalOfExitCode(exitCode: number): string | null {
   return Object.keys(SIGNALS).find((name) => exitCodeOfSignal(name) === exitCode) ?? null;
 }

@@ -10,7 +10,10 @@ const FIELD_FEATURES = new Map(
     .map((feature) => [feature.slice('spec.'.length), feature]),
 );
 
-/** What members and runner processes must have to understand this spec. Only nested fields need a line here. */
+/**
+ * Returns the features that members and runner processes need to understand this spec. Top-level fields are found by
+ * their names, so only nested fields need a line here.
+ */
 export function featuresOfSpec(spec: JobSpec): UsedFeatures {
   const used: (Feature | false)[] = [
     spec.inputs?.writable !== undefined && 'spec.inputs.writable',
@@ -28,7 +31,10 @@ export function featuresOfSpec(spec: JobSpec): UsedFeatures {
   return used;
 }
 
-/** The level that a worker or a runner process must support to run this job. Members apply `outputsRetention`. */
+/**
+ * Returns the level that a worker or a runner process must support to run this job. `outputsRetention` does not count,
+ * because members apply it.
+ */
 export function machineLevelFor(spec: JobSpec): number {
   return levelNeededFor(featuresOfSpec(spec).filter((feature) => feature !== 'spec.outputsRetention'));
 }

@@ -7,7 +7,7 @@ export interface SpanContext {
 
 const TRACEPARENT = /^(?!ff)([0-9a-f]{2})-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})(-|$)/;
 
-/** @returns null for an invalid value, which the standard says to ignore */
+/** Parses a `traceparent` header. Returns null for an invalid value, which the standard says to ignore. */
 export function parseTraceparent(value: unknown): SpanContext | null {
   const match = typeof value === 'string' ? TRACEPARENT.exec(value) : null;
   if (match === null) return null;
@@ -21,7 +21,7 @@ export function formatTraceparent({ traceId, spanId, isSampled }: SpanContext): 
   return `00-${traceId}-${spanId}-${isSampled ? '01' : '00'}`;
 }
 
-/** Whether it is what `formatTraceparent` returns. */
+/** Whether the value is a `traceparent` in exactly the form that `formatTraceparent` returns. */
 export function isTraceparent(value: unknown): value is string {
   const context = parseTraceparent(value);
   return context !== null && formatTraceparent(context) === value;

@@ -4,12 +4,14 @@ import { machineLevelFor } from './spec-level.ts';
 import type { JobSpec } from './spec.ts';
 
 /**
- * The constraint that keeps a job from workers that would ignore some of its fields; null if it needs none. Members give
- * the label only to workers of earlier versions, so other runners and the future machines of pools meet the constraint.
+ * Returns the constraint that keeps a job off workers that would ignore some of its fields, or null if it needs none.
+ * Members give the label only to workers of earlier versions, so other runners and the future machines of pools meet
+ * the constraint.
  */
 export function levelConstraint(spec: JobSpec): Constraint | null {
   const needed = machineLevelFor(spec);
-  // Members of earlier versions accept earlier fields too, and all members must derive the same plan.
+  // Older fields get no constraint: members of earlier versions accept them too, and all members must derive the same
+  // plan.
   if (!levelHas(needed, 'workerLevels')) return null;
   const values = Array.from({ length: needed - FEATURES.workers }, (_, at) => String(FEATURES.workers + at));
   return { label: LEVEL_LABEL, operator: 'notIn', values };

@@ -20,7 +20,7 @@ const PLATFORM_NAMES: Readonly<Record<string, Readonly<Record<string, readonly s
 };
 export const PLATFORM_LABELS: readonly string[] = Object.keys(PLATFORM_NAMES);
 
-/** A value of one of the `PLATFORM_LABELS` as a runner reports it: `amd64` for `x86_64`. */
+/** Returns a value of one of the `PLATFORM_LABELS` as a runner reports it: `amd64` for `x86_64`. */
 export function platformName(label: string, value: string): string {
   const lower = value.toLowerCase();
   return Object.entries(PLATFORM_NAMES[label] ?? {}).find(([, others]) => others.includes(lower))?.[0] ?? lower;
@@ -47,7 +47,7 @@ export function parseConstraint(text: string): Constraint {
   return { label, operator: operator === '==' || operator === 'in' ? 'in' : 'notIn', values };
 }
 
-/** A missing label is not equal to any value. */
+/** Whether the labels meet the constraint. A missing label is not equal to any value. */
 export function matches(constraint: Constraint, labels: Readonly<Record<string, string>>): boolean {
   const value = Object.hasOwn(labels, constraint.label) ? labels[constraint.label] : undefined;
   const isListed = value !== undefined && constraint.values.includes(value);
@@ -86,7 +86,11 @@ class Scanner {
     this.#text = text;
   }
 
-  /** @param pattern a sticky one */
+  /**
+   * Consumes and returns the next token.
+   * @param pattern a sticky regular expression
+   * @param wanted the description of the token for the error message
+   */
   take(pattern: RegExp, wanted: string): string {
     this.#skipSpace();
     pattern.lastIndex = this.#at;

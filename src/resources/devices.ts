@@ -2,11 +2,11 @@ import { amountOf, type Resources, toMilli } from './resources.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
-/** Something of a machine, such as a phone, that one attempt uses at a time. It is one unit of a custom resource. */
+/** A device of a machine, such as a phone, that one attempt uses at a time. It is one unit of a custom resource. */
 export interface Device {
   /** The name of that resource. */
   readonly kind: string;
-  /** Their values contain no commas. */
+  /** The device's labels, whose values contain no commas. */
   readonly labels: Labels;
   /** The variables by which a job finds the device. They also identify it. */
   readonly env: Readonly<Record<string, string>>;
@@ -34,7 +34,7 @@ export const GPU_KIND = '';
 export const ANDROID_KIND = 'android';
 /** A runner has this label, with the value `yes`, while these devices have an `exposure`. */
 export const EXPOSED_LABEL = 'android.exposed';
-/** How an explanation names that obstacle. */
+/** The text by which an explanation says that a runner's devices are exposed. */
 export const NOT_EXPOSED = `${EXPOSED_LABEL} != yes`;
 /** How an explanation names the devices that are not kept for another project. */
 export const WITHOUT_LEFTOVERS = 'without apps or files of another project';
@@ -48,7 +48,10 @@ export interface DeviceRequest {
   readonly among: readonly Device[];
   /** These devices come and go, so `among` is only valid now. Runner processes know it from `runnerAdbRelay` on. */
   readonly transient?: true;
-  /** Those that the cluster has chosen. Absent: any will do. Runner processes know it from `assignedDevices` on. */
+  /**
+   * The devices that the cluster has chosen. If absent, any will do. Runner processes know this field from
+   * `assignedDevices` on.
+   */
   readonly assigned?: readonly AssignedDevice[];
 }
 
@@ -65,18 +68,22 @@ export function isSameDevice(one: Device, other: Device): boolean {
   return hardwareOf(one) === hardwareOf(other) || one.env['ANDROID_SERIAL'] === other.env['ANDROID_SERIAL'];
 }
 
+/** Whether two devices have the same kind and labels, which makes them interchangeable. */
 export function isAlike(one: AssignedDevice, other: AssignedDevice): boolean {
   const names = Object.keys(one.labels);
   if (one.kind !== other.kind || names.length !== Object.keys(other.labels).length) return false;
   return names.every((name) => one.labels[name] === other.labels[name]);
 }
 
-/** Whether jobs reach it through adb, whatever its kind is called. */
+/** Whether jobs reach the device through adb, whatever its kind is called. */
 export function isAndroid({ env }: Device): boolean {
   return env['ANDROID_SERIAL'] !== undefined;
 }
 
-/** Fractions are rounded up, because a device is never shared. */
+/**
+ * Returns the number of devices of a kind that a demand needs. Fractions are rounded up, because a device is never
+ * shared.
+ */
 export function deviceCount(demand: Resources['custom'], kind: string): number {
   return Math.ceil(amountOf(demand, kind) / toMilli(1));
 }
@@ -88,7 +95,7 @@ export function deviceRequests(demand: Resources['custom'], devices: readonly De
   );
 }
 
-/** The labels by which a runner announces its devices: `device/android/0` is `abi=x86_64,os-version=34`. */
+/** Returns the labels by which a runner announces its devices: `device/android/0` is `abi=x86_64,os-version=34`. */
 export function deviceLabels(devices: readonly Device[]): Labels {
   const entries = Map.groupBy(devices, ({ kind }) => kind)
     .values()
@@ -96,7 +103,7 @@ export function deviceLabels(devices: readonly Device[]): Labels {
   return Object.fromEntries(entries);
 }
 
-/** The labels of each device of this kind that a runner has. */
+/** Returns the labels of each device of this kind that a runner has. */
 export function devicesOf(runnerLabels: Labels, kind: string): readonly Labels[] {
   const devices: Labels[] = [];
   for (;;) {
@@ -108,7 +115,7 @@ export function devicesOf(runnerLabels: Labels, kind: string): readonly Labels[]
   }
 }
 
-/** The devices that the labels of a machine announce for its custom resources. */
+/** Returns the devices that the labels of a machine announce for its custom resources. */
 export function offeredDevices(total: Resources, labels: Labels): readonly OfferedDevice[] {
   return Object.keys(total.custom).flatMap((kind) =>
     devicesOf(labels, kind).map((own, index) => {
@@ -118,7 +125,10 @@ export function offeredDevices(total: Resources, labels: Labels): readonly Offer
   );
 }
 
-/** The label of a runner that has `keptFor` of a device. The device's own labels are shown to all projects. */
+/**
+ * Returns the name of the runner's label that holds `keptFor` of a device. It is separate because the device's own
+ * labels are shown to all projects.
+ */
 export function keptLabelName(kind: string, index: number): string {
   return `${labelName(kind, index)}/kept-for`;
 }
@@ -128,7 +138,7 @@ export function deviceAmounts(devices: readonly Device[]): Resources['custom'] {
   return Object.fromEntries(byKind.entries().map(([kind, { length }]) => [kind, toMilli(length)]));
 }
 
-/** The variables of a job that holds these devices. */
+/** Returns the variables of a job that holds these devices. */
 export function deviceVariables(devices: readonly Device[]): Device['env'] {
   const declared = devices.filter(({ kind }) => kind !== GPU_KIND).map(({ labels }) => labels);
   return {
@@ -137,7 +147,7 @@ export function deviceVariables(devices: readonly Device[]): Device['env'] {
   };
 }
 
-/** Values of one name are separated by commas, as in CUDA_VISIBLE_DEVICES. */
+/** Merges records. The values of one name are separated by commas, as in CUDA_VISIBLE_DEVICES. */
 function joinValues(records: readonly Labels[]): Labels {
   const byName = Map.groupBy(
     records.flatMap((record) => Object.entries(record)),

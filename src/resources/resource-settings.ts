@@ -38,9 +38,10 @@ function parseDevice(given: string): Device | null {
   const env: Record<string, string> = {};
   for (const pair of pairs) {
     const [, key = '', value = ''] = /^([^=\s]+)\s*=\s*(.+)$/.exec(pair) ?? [];
-    const [into, name, rule] = key.startsWith(ENV)
-      ? [env, key.slice(ENV.length), variableName]
-      : [labels, key, identifier];
+    const isVariable = key.startsWith(ENV);
+    const into = isVariable ? env : labels;
+    const name = isVariable ? key.slice(ENV.length) : key;
+    const rule = isVariable ? variableName : identifier;
     if (!rule.safeParse(name).success || Object.hasOwn(into, name)) return null;
     into[name] = value;
   }

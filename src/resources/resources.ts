@@ -29,7 +29,10 @@ export function add(a: Resources, b: Resources): Resources {
   return combine(a, b, 1);
 }
 
-/** The result may be negative: a runner that returned with fewer resources may still run its old attempts. */
+/**
+ * Subtracts `b` from `a`. The result may be negative: a runner that returned with fewer resources may still run its old
+ * attempts.
+ */
 export function subtract(a: Resources, b: Resources): Resources {
   return combine(a, b, -1);
 }
@@ -42,15 +45,15 @@ export function fits(demand: Resources, free: Resources): boolean {
   return true;
 }
 
-/** The amount of a custom resource; 0 if it is missing. */
+/** Returns the amount of a custom resource, or 0 if it is missing. */
 export function amountOf(custom: Resources['custom'], name: string): number {
   if (custom === PLENTY_OF_CUSTOM) return Number.MAX_SAFE_INTEGER;
   return Object.hasOwn(custom, name) ? (custom[name] ?? 0) : 0;
 }
 
 /**
- * Rounds up, so that a small amount never becomes 0. It rounds to millionths first, because 0.1 × 3 is slightly more
- * than 0.3 in floating point.
+ * Converts an amount to thousandths. It rounds up, so that a small amount never becomes 0. It rounds to millionths
+ * first, because 0.1 × 3 is slightly more than 0.3 in floating point.
  */
 export function toMilli(amount: number): number {
   return Math.ceil(Math.round(amount * 1e6) / 1e3);

@@ -3,7 +3,10 @@ import type { Resources } from './resources.ts';
 
 /** What a worker needs of its machine besides what it offers to jobs. */
 
-/** The disk space, as a size, above which the machine of a worker is ended although its file system has more. */
+/**
+ * The variable with the disk usage, as a size, above which a worker's machine is ended although its file system has
+ * more space.
+ */
 export const DISK_LIMIT_VARIABLE = 'QUORATE_DISK_LIMIT';
 
 /** The cache gets one byte for this many that jobs get. */
@@ -12,7 +15,10 @@ const JOB_BYTES_PER_CACHED = 4;
 /** A small machine reserves at most this part of itself. */
 const RESERVE_PART_MAX = 1 / 3;
 
-/** What to ask an engine for, so that the worker can offer this much. An amount of 0 is not declared, and stays 0. */
+/**
+ * Returns what to request from an engine so that the worker can offer this much. An amount of 0 is not declared, and
+ * stays 0.
+ */
 export function withWorkerReserve(offered: Resources): Resources {
   const { memoryBytes, diskBytes } = offered;
   const cacheBytes = Math.min(Math.ceil(diskBytes / JOB_BYTES_PER_CACHED), LIMITS.blobSpaceBytes);
@@ -23,10 +29,12 @@ export function withWorkerReserve(offered: Resources): Resources {
   };
 }
 
+/** Returns the part of a machine's memory that its worker offers to jobs. */
 export function memoryForJobs(machineBytes: number): number {
   return without(machineBytes, LIMITS.workerReservedMemoryBytes);
 }
 
+/** Divides a machine's disk space, less the worker's reserve, between jobs and the cache. */
 export function divideDisk(machineBytes: number): { readonly jobsBytes: number; readonly cacheBytes: number } {
   const rest = without(machineBytes, LIMITS.workerReservedDiskBytes);
   const cacheBytes = Math.min(Math.floor(rest / (JOB_BYTES_PER_CACHED + 1)), LIMITS.blobSpaceBytes);

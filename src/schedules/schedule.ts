@@ -27,7 +27,7 @@ export interface ScheduleSettings {
   readonly mode: 'active' | 'paused';
 }
 
-/** The next time that it fires. */
+/** When a schedule fires next. */
 export type Timing =
   | { readonly state: 'paused' }
   /** The leader still has to compute the first time after this one. */
@@ -37,7 +37,7 @@ export type Timing =
   | { readonly state: 'over' };
 
 interface FiringBase {
-  /** The time by the cron expression; null: it was triggered manually. */
+  /** The time that the cron expression gives, or null if the firing was triggered manually. */
   readonly due: Timestamp | null;
   readonly at: Timestamp;
 }
@@ -72,7 +72,7 @@ export interface FiringCounts {
 export interface Schedule extends ScheduleSettings {
   readonly name: string;
   readonly timing: Timing;
-  /** Changes each time a client changes the schedule, and also when it is deleted and created again. */
+  /** A number that changes each time a client changes the schedule, and also when it is deleted and created again. */
   readonly revision: number;
   /** The principal that set its spec or took it over. Its jobs are submitted in the name of this principal. */
   readonly owner: Principal;
@@ -85,7 +85,10 @@ export interface Schedule extends ScheduleSettings {
   readonly missed: 'exact' | 'atLeast';
   /** The latest firings, the newest last. */
   readonly firings: readonly Firing[];
-  /** Times that it had fired for when the time of the log was set back to before them. They are not fired again. */
+  /**
+   * The times for which the schedule had already fired when the time of the log was set back to before them. They are
+   * not fired again.
+   */
   readonly firedEarly?: readonly Timestamp[];
   readonly lastError: { readonly at: Timestamp; readonly code: RejectionCode; readonly message: string } | null;
   readonly buffered: BufferedFiring | null;
@@ -93,7 +96,7 @@ export interface Schedule extends ScheduleSettings {
   readonly index: number;
 }
 
-/** A schedule belongs to the project of its jobs. */
+/** Returns the name of a schedule together with its project, which is that of its jobs. */
 export function nameOfSchedule({ name, spec: { project = DEFAULT_NAME } }: Pick<Schedule, 'name' | 'spec'>) {
   return { name, project };
 }
@@ -119,7 +122,7 @@ export function createSchedule(name: string, settings: ScheduleSettings, owner: 
   };
 }
 
-/** A new cron expression, time zone or mode restarts the schedule from now on. */
+/** Applies a client's change. A new cron expression, time zone or mode restarts the schedule from now on. */
 export function changeSchedule(
   schedule: Schedule,
   change: Partial<ScheduleSettings>,
@@ -139,7 +142,10 @@ function timingOf({ mode }: Pick<ScheduleSettings, 'mode'>, now: Moment): Timing
   return mode === 'paused' ? { state: 'paused' } : { state: 'unplanned', after: now.at };
 }
 
-/** @param next null: the cron expression has no further time */
+/**
+ * Sets the time of the next firing.
+ * @param next null if the cron expression has no further time
+ */
 export function planNext(schedule: Schedule, next: Timestamp | null, now: Moment): Schedule {
   const timing: Timing = next === null ? { state: 'over' } : { state: 'planned', at: next };
   return { ...schedule, timing, index: now.index };
@@ -161,7 +167,7 @@ export function note(schedule: Schedule, firing: Firing, now: Moment): Schedule 
   };
 }
 
-/** The latest times after `at` that the schedule has fired for. */
+/** Returns the latest times after `at` for which the schedule has fired. */
 export function firedAfter({ firings, firedEarly = [] }: Schedule, at: Timestamp): readonly Timestamp[] {
   const times = new Set(firedEarly);
   for (const { due, outcome } of firings) {
@@ -184,7 +190,7 @@ function count(counts: FiringCounts, firing: Firing): FiringCounts {
   }
 }
 
-/** When the leader has to act on the schedule; null: never. */
+/** Returns when the leader has to act on the schedule, or null for never. */
 export function dueOf({ timing }: Schedule): Timestamp | null {
   switch (timing.state) {
     case 'unplanned':
