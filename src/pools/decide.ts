@@ -35,19 +35,26 @@ export function decide({ now, pools, machines, runners, waiting, edits }: PoolIn
 
 interface Packing {
   readonly now: Timestamp;
-  /** The cheapest first. */
+  /** The plans of all pools, the cheapest first. */
   readonly plans: readonly PoolPlan[];
-  /** In the order in which they are filled. */
+  /** The bins, in the order in which they are filled. */
   readonly bins: Bin[];
   decideAt: Timestamp;
 }
 
+/**
+ * Ranks bins in the order of filling: runners that take jobs, then draining machines, then machines that have not
+ * joined.
+ */
 function stageOf({ runner, machine }: Bin): number {
   if (runner === null) return 2;
   return machine?.state === 'draining' ? 1 : 0;
 }
 
-/** Jobs with few choices come first, and large ones before the small ones that fill the gaps. */
+/**
+ * Orders classes for packing. Jobs with few choices come first, and large ones before the small ones that fill the
+ * gaps.
+ */
 function compareClasses(a: WaitingClass, b: WaitingClass): number {
   return (
     a.pools.length - b.pools.length ||
@@ -104,8 +111,8 @@ function pack(packing: Packing, waiting: WaitingClass): Outlook {
   }
   assign(suitable[0], unassigned);
   if (left === 0) {
-    const kind = coming.length > 0 ? 'coming' : places < waiting.jobs ? 'soon' : 'room';
-    return { kind, coming, obstacles: [] };
+    if (coming.length > 0) return { kind: 'coming', coming, obstacles: [] };
+    return { kind: places < waiting.jobs ? 'soon' : 'room', coming, obstacles: [] };
   }
   for (const plan of packing.plans) {
     const pool = plan.pool.name;
@@ -116,10 +123,11 @@ function pack(packing: Packing, waiting: WaitingClass): Outlook {
     plan.mismatch ??= message;
     obstacles.push({ pool, kind: 'mismatch', message });
   }
-  return { kind: coming.length > 0 ? 'coming' : obstacles.length > 0 ? 'blocked' : 'noPool', coming, obstacles };
+  if (coming.length > 0) return { kind: 'coming', coming, obstacles };
+  return { kind: obstacles.length > 0 ? 'blocked' : 'noPool', coming, obstacles };
 }
 
-/** Takes room for up to `most` of these jobs. @returns for how many */
+/** Books room in the bin for up to `most` of these jobs, and returns the number of jobs that got room. */
 function book(bin: Bin, { demand, isApart }: WaitingClass, most: number): number {
   const isAlone = isApart === true && bin.plan !== null;
   if (most <= 0 || (isAlone && bin.isNeeded)) return 0;
@@ -132,7 +140,10 @@ function book(bin: Bin, { demand, isApart }: WaitingClass, most: number): number
   return jobs;
 }
 
-/** For how many of the jobs room is needed. Jobs that are shorter than the start of a machine use a place in turns. */
+/**
+ * Returns for how many of the jobs room is needed. Jobs that are shorter than the start of a machine use a place in
+ * turns.
+ */
 function placesFor(packing: Packing, { jobs, since, pace }: WaitingClass, suitable: readonly PoolPlan[]): number {
   const pool = suitable[0]?.pool;
   if (pace === undefined || pool === undefined || pool.startMs === null) return jobs;
@@ -154,7 +165,7 @@ function countFitting(demand: Resources, free: Resources): number {
   );
 }
 
-/** The demand of several equal jobs. */
+/** Returns the total demand of several equal jobs. */
 export function times({ cpuMilli, memoryBytes, gpu, diskBytes, custom }: Resources, count: number): Resources {
   return {
     cpuMilli: cpuMilli * count,

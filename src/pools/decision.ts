@@ -11,14 +11,14 @@ export interface PoolInput {
   /** The runners that take jobs and are not machines of a pool. */
   readonly runners: readonly RunnerRoom[];
   readonly waiting: readonly WaitingClass[];
-  /** By the name of the pool. */
+  /** The last edit of each pool's settings, by the name of the pool. */
   readonly edits?: ReadonlyMap<string, Edit>;
 }
 
 /** What is known about the present settings of a pool. */
 export interface Edit {
   readonly at: Timestamp;
-  /** A machine has worked with them. */
+  /** Whether a machine has worked with these settings. */
   readonly isProven: boolean;
   /** When an outdated machine was last stopped. */
   readonly stoppedAt?: Timestamp;
@@ -36,7 +36,7 @@ export interface MachineInput extends Pick<
   'name' | 'pool' | 'revision' | 'state' | 'requestedAt' | 'message'
 > {
   readonly changedAt?: Timestamp;
-  /** Absent: its worker has not registered yet, or has left. */
+  /** The machine's runner. Absent if its worker has not registered yet, or has left. */
   readonly runner?: MachineRunner;
 }
 
@@ -44,7 +44,7 @@ export interface MachineRunner extends RunnerRoom {
   readonly jobs: number;
   /** When it last had a job, or joined. */
   readonly idleSince: Timestamp;
-  /** Only of an outdated machine: when its oldest job was assigned. */
+  /** When the runner's oldest job was assigned. Only an outdated machine has this field. */
   readonly busySince?: Timestamp;
   /** `usable`: it takes jobs, or would without the pool's drain. `usedUp`: it has run `jobsPerMachine` jobs. */
   readonly condition: 'usable' | 'unusable' | 'usedUp';
@@ -54,7 +54,7 @@ export interface MachineRunner extends RunnerRoom {
 export interface WaitingClass {
   readonly key: string;
   readonly demand: Resources;
-  /** How many of them their limits allow to start now. 0: a pause or a limit holds all of them. */
+  /** The number of these jobs that their limits allow to start now. It is 0 if a pause or a limit holds all of them. */
   readonly jobs: number;
   /** When the first of them was queued. */
   readonly since: Timestamp;
@@ -64,18 +64,19 @@ export interface WaitingClass {
   readonly mismatches: readonly { readonly pool: string; readonly message: string }[];
   /** Whether this runner would accept such a job if it had room and were not draining. */
   readonly runsOn: (runner: string) => boolean;
-  /** Each of them needs a machine that no other waiting job gets. */
+  /** Set if each of these jobs needs a machine that no other waiting job gets. */
   readonly isApart?: true;
   /** The usual duration of such jobs, and how many of them are running. Absent: not known. */
   readonly pace?: { readonly durationMs: number; readonly running: number };
 }
 
+/** The result of `decide`. */
 export interface Decision {
-  /** Has an entry for each pool. */
+  /** The decision for each pool, by its name. */
   readonly pools: ReadonlyMap<string, PoolDecision>;
-  /** By the key of the class. */
+  /** What the pools do for each class of waiting jobs, by the key of the class. */
   readonly waiting: ReadonlyMap<string, Outlook>;
-  /** When to decide again if the input does not change before. Null: only after a change. */
+  /** When to decide again if the input does not change before. Null means only after a change. */
   readonly decideAt: Timestamp | null;
 }
 
@@ -86,11 +87,13 @@ export interface PoolDecision {
   readonly drain: readonly Removal[];
   /** The names of draining machines that are needed again. */
   readonly undrain: readonly string[];
-  /** Machines without jobs: those that are draining, and those that have not joined. */
+  /** The machines to stop. They have no jobs, and are either draining or have not joined. */
   readonly stop: readonly Removal[];
   /** The waiting jobs that are meant for this pool, and what they request together. Each job counts for one pool. */
   readonly queued: { readonly jobs: number; readonly resources: Resources };
-  /** How its machines differ from its settings, if that keeps a job waiting. Other jobs can still use the pool. */
+  /**
+   * How the pool's machines differ from its settings, if that keeps a job waiting. Other jobs can still use the pool.
+   */
   readonly mismatch: string | null;
 }
 
@@ -101,7 +104,15 @@ export interface Removal {
 
 /** What the pools do for a class of jobs. */
 export interface Outlook {
-  /** `held`: by a pause or a limit. `room`: all fit on present runners. `soon`: running jobs end before a machine could start. */
+  /**
+   * The prospect of the jobs:
+   * - `held`: a pause or a limit holds them.
+   * - `room`: all fit on present runners.
+   * - `soon`: running jobs end before a machine could start.
+   * - `coming`: machines are starting or planned for at least some of them.
+   * - `blocked`: only `obstacles` keep pools from adding machines.
+   * - `noPool`: no pool suits them.
+   */
   readonly kind: 'held' | 'room' | 'soon' | 'coming' | 'blocked' | 'noPool';
   /** The machines that are starting or planned for these jobs. `machine` is null before the request. */
   readonly coming: readonly { readonly pool: string; readonly machine: string | null }[];
@@ -109,10 +120,11 @@ export interface Outlook {
   readonly obstacles: readonly Obstacle[];
 }
 
+/** The reason why a pool adds no machine. */
 export type Obstacle = { readonly pool: string } & (
   | { readonly kind: 'paused' }
   | { readonly kind: 'unmanaged' }
-  /** It waits for machines that are late. */
+  /** The pool waits for machines that are late. */
   | { readonly kind: 'late' }
   | { readonly kind: 'atMax'; readonly max: number }
   | { readonly kind: 'backingOff'; readonly problem: PoolProblem }

@@ -50,7 +50,9 @@ const TEMPLATE_LENGTH = 64 * 1024;
 const strings = z.record(z.string(), z.string());
 const named = z.looseObject({ name: z.string() });
 
-/** Only the fields that the driver reads. The API server checks the others. */
+/**
+ * The schema of a Pod template. It checks only the fields that the driver reads, and the API server checks the others.
+ */
 const podTemplate = z
   .strictObject({
     metadata: z.strictObject({ labels: strings.optional(), annotations: strings.optional() }).optional(),
@@ -109,7 +111,7 @@ const NOMAD_LIST_LENGTH = 32;
 
 const nomadName = z.string().regex(/^\w[\w.-]{0,127}$/, 'must be a name of letters, digits and _.-');
 
-/** They describe the job that the driver registers. */
+/** The options that describe the job which the driver registers. */
 const NOMAD_JOB_FIELDS = [
   'taskDriver',
   'image',
@@ -155,9 +157,9 @@ export const nomadOptions = z
 export type NomadOptions = z.output<typeof nomadOptions>;
 
 const EC2_LIST_LENGTH = 16;
-/** EC2 allows 50, and the driver adds its own. */
+/** The maximum number of tags. EC2 allows 50, and the driver adds its own. */
 const EC2_TAGS_MAX = 40;
-/** Half of what EC2 accepts as user data. */
+/** The maximum length of `setup`, which is half of what EC2 accepts as user data. */
 const EC2_SETUP_LENGTH = 8 * 1024;
 
 function ec2Id(prefix: string): z.ZodString {
@@ -259,7 +261,10 @@ export const driverSchema = z.discriminatedUnion(
   `must be one of ${DRIVER_KINDS.join(', ')}`,
 );
 
-/** The options that decide which machines the driver lists. Only its program knows the parameters of `command`. */
+/**
+ * The options that decide which machines a driver lists. For `command`, all parameters count, because only its program
+ * knows their meaning.
+ */
 const PLACES: Readonly<Record<DriverKind, readonly string[]>> = {
   local: [],
   kubernetes: ['namespace', 'server'],

@@ -7,33 +7,39 @@ const LIST_VARIABLE = 'QUORATE_JOB_VARIABLES';
 
 /** What a driver knows about the variables of a machine. A worker sees only names and values. */
 export interface VariableSources {
-  /** The operator has set these as plain configuration. */
+  /** The variables that the operator has set as plain configuration. */
   readonly plain?: readonly string[];
-  /** These come from a store of secrets, or are built from such a variable. */
+  /** The variables that come from a store of secrets, or are built from such a variable. */
   readonly secret?: readonly string[];
-  /** `image`: the rest comes from the machine's image and its engine. Default: it may come from anywhere. */
+  /**
+   * With `image`, all other variables come from the machine's image and its engine. By default they may come from
+   * anywhere.
+   */
   readonly others?: 'image' | 'unknown';
 }
 
 const IMAGE = '@image';
-/** An engine or a command of `setup` may add credentials, so of their variables only those of installed software pass. */
+/**
+ * Matches `NAME=VALUE` for the variables of installed software. An engine or a command of `setup` may add credentials,
+ * so only these of their variables are passed to jobs.
+ */
 const OF_SOFTWARE =
   /^(?:(?:TZ|LANG|LANGUAGE|LC_\w+|CC|CXX|FC|(?:C|CPP|CXX|F|LD)FLAGS|\w*_VERSION)=|(?:VIRTUAL_ENV|\w*(?:PATH|HOME|ROOT|_PREFIX))=[.:]*(?:\/|$))/;
-/** They describe the worker's own process. Each job has its own values, or none. */
+/** Matches the variables that describe the worker's own process. Each job has its own values for them, or none. */
 const OF_WORKER =
   /^(?:QUORATE_.*|PATH|HOME|TMPDIR|USER|LOGNAME|SHELL|(?:OLD)?PWD|SHLVL|_|XDG_RUNTIME_DIR|NODE_COMPILE_CACHE|\w+_VISIBLE_DEVICES)$/;
 
 const CREDENTIAL_NAME =
   /SECRET|PASSW|PASSPHRASE|CREDENTIAL|WEBHOOK|(?:TOKEN|KEYS?|(?<!BY|COM|ASK)PASS|JWT|AUTH|AUTHORIZATION|COOKIE)(?![A-Z])|(?<![A-Z])(?:PWD|PAT|CREDS)(?![A-Z])/i;
-/** A user in a URL, a password in an address without a scheme or in options, a private key, or a JWT. */
+/** Matches a user in a URL, a password in an address without a scheme or in options, a private key, or a JWT. */
 const CREDENTIAL_VALUE =
   /:\/\/[^\s/@]+@|^(?:\w+:\/\/)?[^\s:/]+:(?!\d*\/)\S+@|(?:password|pwd|secret|token|key|authorization|sig)"?[=:]|(?:--password|--token|\bBearer) |PRIVATE KEY|\beyJ[\w-]{8,200}\.eyJ/i;
-/** A shorter value occurs in others by chance. */
+/** The minimum length of a secret that is searched for in other values. A shorter one would occur in them by chance. */
 const CREDENTIAL_LENGTH_MIN = 8;
 
 /**
- * The value of `SOURCES_VARIABLE`: words between commas. Appending `,NAME` adds a plain variable, and `,?NAME` one whose
- * value was computed on the machine.
+ * Returns the value of `SOURCES_VARIABLE`, which is a list of words separated by commas. Appending `,NAME` adds a plain
+ * variable, and `,?NAME` one whose value was computed on the machine.
  */
 export function formatSources({ plain = [], secret = [], others }: VariableSources): string {
   const names = plain.filter((name) => /^\w[\w.-]*$/.test(name));
@@ -41,8 +47,8 @@ export function formatSources({ plain = [], secret = [], others }: VariableSourc
 }
 
 /**
- * The variables of a worker that are meant for its jobs, and the names of the others. The source of a variable decides.
- * As a second check, nothing passes that looks like a credential or contains one.
+ * Returns the variables of a worker that are meant for its jobs, and the names of the others. The source of a variable
+ * decides. As a second check, nothing passes that looks like a credential or contains one.
  */
 export function jobVariables(
   env: Environment,
@@ -73,7 +79,10 @@ export function jobVariables(
   return { passed: withDirectApi(passed), withheld };
 }
 
-/** Jobs reach the API at a local port, and must not send their tokens to a proxy. */
+/**
+ * Exempts the loopback address from a configured proxy. Jobs reach the API at a local port, and must not send their
+ * tokens to a proxy.
+ */
 function withDirectApi(env: Record<string, string>): Record<string, string> {
   if (!Object.keys(env).some((name) => /^(?:http|all)_proxy$/i.test(name))) return env;
   const given = env['no_proxy'] ?? env['NO_PROXY'];

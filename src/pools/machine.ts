@@ -2,7 +2,8 @@ import type { JobId, NodeId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 
 /**
- * - `requested`: recorded before the engine is asked, which may or may not have happened.
+ * The states of a machine:
+ * - `requested`: it is recorded, and the engine may or may not have been asked for it yet.
  * - `starting`: the engine has accepted the request.
  * - `running`: its worker has registered.
  * - `draining`: the pool gives it no more jobs, and stops it once it has none. That can be cancelled.
@@ -13,14 +14,14 @@ export type MachineState = (typeof MACHINE_STATES)[number];
 
 /** A machine of a pool, from before its request until the engine has removed it. */
 export interface Machine {
-  /** Never used again. A DNS label, so that every engine accepts it as a name. */
+  /** A name that is never used again. It is a DNS label, so that every engine accepts it. */
   readonly name: string;
   readonly pool: string;
   /** The last revision of the pool's settings that would have given the same machine. */
   readonly revision: number;
-  /** Only of an outdated machine: the hash of the settings that gave it, in case the pool returns to them. */
+  /** The hash of the settings that an outdated machine was created with, in case the pool returns to them. */
   readonly blueprint?: string;
-  /** Only of an outdated machine: the `urls` of those settings, whose hosts members must still serve. */
+  /** The `urls` of the settings that an outdated machine was created with. Members must still serve their hosts. */
   readonly urls?: readonly string[];
   readonly state: MachineState;
   /** The member that requested it. */
@@ -30,14 +31,20 @@ export interface Machine {
   readonly changedAt: Timestamp;
   /** The engine's id, once that is known. */
   readonly id?: string;
-  /** Its worker, from its admission on, and also after its end. This is also the id of its runner. */
+  /**
+   * The id of the machine's worker, which is also that of its runner. It is set at admission, and stays after the
+   * worker has ended.
+   */
   readonly worker?: NodeId;
   readonly joinedAt?: Timestamp;
-  /** What the engine says about it, or why it is removed. */
+  /** The engine's message about the machine, or the reason why it is removed. */
   readonly message?: string;
-  /** When the engine was first known to have it. Its hours count from then on. */
+  /** When the engine was first known to have the machine. Its hours count from then on. */
   readonly acceptedAt?: Timestamp;
-  /** Only of an anonymous machine. A worker with a shared token is recognised by one of them, or by `id` as its name. */
+  /**
+   * The addresses of an anonymous machine. A worker with a shared token is recognised by one of them, or by having `id`
+   * as its name.
+   */
   readonly addresses?: readonly string[];
   /** Since when its worker is lost. Absent again once the worker is back. */
   readonly lostAt?: Timestamp;
@@ -45,11 +52,11 @@ export interface Machine {
   readonly leftAt?: Timestamp;
   /** What the pool declares and its worker does not offer, so that jobs which need it would wait in vain. */
   readonly lacks?: string;
-  /** The attempts that have ended on it. Absent: none. */
+  /** The number of attempts that have ended on the machine. Absent if there were none. */
   readonly attempts?: number;
-  /** One of them has run to an exit code, so the machine was able to run jobs. */
+  /** Set once an attempt has run to an exit code, which shows that the machine was able to run jobs. */
   readonly hasWorked?: true;
-  /** When the last of them ended. Without jobs it is idle since then, or else since `joinedAt`. */
+  /** When the last attempt ended. A machine without jobs is idle since then, or else since `joinedAt`. */
   readonly lastEndedAt?: Timestamp;
   /** The jobs whose attempts have ended together with its worker. They get its `message`. Absent: none. */
   readonly interrupted?: readonly JobId[];
@@ -68,10 +75,15 @@ export const MACHINE_TOKEN_PREFIX = 'qm_';
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz234567';
 
-/** @param random 10 random bytes */
+/**
+ * Returns the name for a new machine of the pool.
+ * @param random 10 random bytes
+ */
 export function machineName(pool: string, random: Uint8Array): string {
   return `${pool}-${Array.from(random, (byte) => LETTERS[byte % LETTERS.length]).join('')}`;
 }
 
-/** If a driver sets it to `true`, a worker whose jobs a signal has stopped exits as if TERM had killed it. */
+/**
+ * If a driver sets this variable to `true`, a worker whose jobs a signal has stopped exits as if TERM had killed it.
+ */
 export const FAIL_IF_INTERRUPTED_VARIABLE = 'QUORATE_FAIL_IF_INTERRUPTED';

@@ -17,13 +17,13 @@ const DAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
 /** The room on a runner, or on a machine that will have one, while waiting jobs are packed into it. */
 export interface Bin {
   readonly plan: PoolPlan | null;
-  /** Null: a machine that is only planned, or a runner outside the pools. */
+  /** The machine, or null for one that is only planned and for a runner outside the pools. */
   readonly machine: MachineInput | null;
-  /** Null: the machine has not joined. */
+  /** The id of the runner, or null if the machine has not joined. */
   readonly runner: string | null;
   free: Resources;
   attemptsLeft: number;
-  /** Whether it has waiting jobs. */
+  /** Whether waiting jobs were packed into the bin. */
   isNeeded: boolean;
 }
 
@@ -32,7 +32,7 @@ export class PoolPlan {
   readonly pool: Pool;
   /** The machines that can take jobs now or later, including the planned ones. */
   readonly bins: Bin[] = [];
-  /** Those of them that have not joined, and that no job should rely on. */
+  /** The bins of machines that are late to join, on which no job should rely. */
   readonly late = new Set<Bin>();
   queued: PoolDecision['queued'] = { jobs: 0, resources: ZERO };
   mismatch: string | null = null;
@@ -41,7 +41,7 @@ export class PoolPlan {
   readonly #now: Timestamp;
   readonly #edit: Edit;
   readonly #machines: readonly MachineInput[];
-  /** The machines that must go, whatever the demand is. */
+  /** The machines that must go whatever the demand is, each with the reason. */
   readonly #retired = new Map<MachineInput, string>();
   readonly #starting: number;
   #planned = 0;
@@ -58,12 +58,12 @@ export class PoolPlan {
     for (const machine of live.sort((a, b) => compareWorth(a, b, isTrusted))) this.#add(machine);
   }
 
-  /** Valid after `conclude`. Infinity: only after a change. */
+  /** When to decide again, or Infinity for only after a change. The value is valid after `conclude`. */
   get decideAt(): Timestamp {
     return this.#decideAt;
   }
 
-  /** Why no further machine can be planned; null: one can. */
+  /** Returns why no further machine can be planned, or null if one can. */
   obstacle(): Obstacle | null {
     const { name: pool, state, manager, problem, settings } = this.pool;
     if (state !== 'active') return { pool, kind: 'paused' };
@@ -86,7 +86,7 @@ export class PoolPlan {
 
   /** Decides on each machine, once the waiting jobs are packed. */
   conclude(): PoolDecision {
-    // The replacement makes way itself, without giving up all machines that work.
+    // Replacing outdated machines makes room by itself, without giving up all machines that work.
     this.jobsWaitAtMax &&= !this.bins.some(({ machine }) => this.#isOutdated(machine));
     const kept = this.#chooseKept();
     const removed = new Map(this.#retired);
@@ -120,7 +120,7 @@ export class PoolPlan {
       const { id, free, attemptsLeft } = runner;
       this.bins.push({ plan: this, machine, runner: id, free, attemptsLeft, isNeeded: false });
     } else if (isStarting(machine) && !this.#hasPassed(requestedAt + this.pool.settings.startTimeoutMs)) {
-      // An overdue machine is no capacity. The manager stops it, and counts that as a failure.
+      // An overdue machine does not count as capacity. The manager stops it, and counts that as a failure.
       const bin = this.#addEmpty(machine);
       if (this.#hasPassed(lateToJoinAt(this.pool, machine))) this.late.add(bin);
     }
@@ -172,7 +172,10 @@ export class PoolPlan {
     return isIdle && this.#hasPassed(runner.idleSince + idleMs) ? 'it takes no jobs' : null;
   }
 
-  /** The machines that have work, and those that `min`, `spare` and `spareFactor` ask for. Plans the missing ones. */
+  /**
+   * Returns the machines that have work, and those that `min`, `spare` and `spareFactor` ask for. It also plans the
+   * missing ones.
+   */
   #chooseKept(): ReadonlySet<Bin> {
     const { settings, state } = this.pool;
     const kept = new Set(this.bins.filter(({ isNeeded, machine }) => isNeeded || isWorking(machine)));
@@ -196,7 +199,10 @@ export class PoolPlan {
     return kept;
   }
 
-  /** The machines for the load of these bins and its spare room. Random load varies by about its square root. */
+  /**
+   * Returns the number of machines for the load of these bins plus spare room. Random load varies by about its square
+   * root.
+   */
   #sizeFor(bins: ReadonlySet<Bin>): number {
     const { machine, spareFactor } = this.pool.settings;
     let load = 0;
@@ -213,7 +219,7 @@ export class PoolPlan {
     return runner === undefined ? 'it is no longer needed' : 'it is idle';
   }
 
-  /** Notes a future time as one at which to decide again. */
+  /** Whether the time has passed. A future time is noted as one at which to decide again. */
   #hasPassed(time: Timestamp): boolean {
     if (time > this.#now) this.#decideAgainAt(time);
     return time <= this.#now;
@@ -229,11 +235,14 @@ function isWorking(machine: MachineInput | null): boolean {
 }
 
 /**
- * The machines to keep come first: running, draining, then starting ones. Among these, those with the latest settings
- * that are known to work, and then the busiest and oldest.
+ * Orders machines so that those to keep come first: running, then draining, then starting ones. Within a state, those
+ * with the latest settings that are known to work come first, and then the busiest and oldest.
  */
 function compareWorth(a: MachineInput, b: MachineInput, isTrusted: (machine: MachineInput) => boolean): number {
-  const rankOf = ({ state }: MachineInput): number => (state === 'running' ? 0 : state === 'draining' ? 1 : 2);
+  const rankOf = ({ state }: MachineInput): number => {
+    if (state === 'running') return 0;
+    return state === 'draining' ? 1 : 2;
+  };
   return (
     rankOf(a) - rankOf(b) ||
     Number(isTrusted(b)) - Number(isTrusted(a)) ||
@@ -244,7 +253,10 @@ function compareWorth(a: MachineInput, b: MachineInput, isTrusted: (machine: Mac
   );
 }
 
-/** The idle machines that a pool keeps at this time. Periods follow the local clock, also across summer time. */
+/**
+ * Returns the number of idle machines that a pool keeps at this time. Periods follow the local clock, including
+ * daylight saving time.
+ */
 export function spareAt({ spare, periods }: Pick<PoolSettings, 'spare' | 'periods'>, now: Timestamp): number {
   return periods.findLast((period) => isDuring(period, now))?.spare ?? spare;
 }

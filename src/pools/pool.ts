@@ -14,28 +14,31 @@ export type DriverKind = (typeof DRIVER_KINDS)[number];
 export interface Pool {
   readonly name: string;
   readonly settings: PoolSettings;
-  /** Grows with each change of the settings. */
+  /** A number that grows with each change of the settings. */
   readonly revision: number;
   /** The JSON that the settings were made from. Absent if they were set without `writtenPoolSettings`. */
   readonly written?: string;
-  /** Read it with `indexOfPool`. */
+  /** The log index of the last change of the settings. Read it with `indexOfPool`. */
   readonly index?: number;
   /** A paused pool starts no machines. A deleted one drains its machines, and is removed after the last. */
   readonly state: 'active' | 'paused' | 'deleting';
   /**
-   * It was restored from a backup, and gets no manager until it is resumed: a manager would stop the machines of the
-   * original cluster as unknown.
+   * Set if the pool was restored from a backup. It gets no manager until it is resumed, because a manager would stop
+   * the machines of the original cluster as unknown.
    */
   readonly isHeld?: true;
-  /** The only member whose changes to the machines are accepted. The epoch grows with each change of it. */
+  /** The only member whose changes to the machines are accepted. The epoch grows each time the manager changes. */
   readonly manager: { readonly node: NodeId; readonly epoch: number } | null;
-  /** Its last failure. Null once a machine has proved that the pool works. Users see `problemOf`. */
+  /**
+   * The pool's last failure, or null once a machine has proved that the pool works. Users see the result of
+   * `problemOf`.
+   */
   readonly problem: PoolProblem | null;
   /** How its machines differ from its settings, while that keeps a job waiting. Other jobs can still use the pool. */
   readonly mismatch?: string;
   /** The recent time from a request to the first session of its worker. Null: no machine has joined yet. */
   readonly startMs: number | null;
-  /** The time of all its machines that were forgotten. Absent: 0. */
+  /** The total time of all machines whose records were removed. The default is 0. */
   readonly endedMachineMs?: number;
 }
 
@@ -43,11 +46,11 @@ export interface Pool {
 export interface PoolSettings {
   readonly driver: DriverSettings;
   readonly machine: MachineSettings;
-  /** How workers reach the API. Absent: see `workerUrlsOf`. */
+  /** The URLs at which workers reach the API. If absent, `workerUrlsOf` chooses them. */
   readonly urls?: readonly string[];
   /** The certificates that workers check members with, as PEM. */
   readonly ca?: string;
-  /** Names and patterns such as `team-a/*`. Absent: all. */
+  /** The projects that the pool serves, as names and patterns such as `team-a/*`. If absent, it serves all. */
   readonly projects?: readonly string[];
   readonly min: number;
   readonly max: number;
@@ -57,7 +60,7 @@ export interface PoolSettings {
   readonly spare: number;
   /** Other values of `spare` by time of day. The last period that matches applies. */
   readonly periods: readonly SparePeriod[];
-  /** Free room to keep, in machines: this times the square root of the load, which is in machines too. */
+  /** The free room to keep, in machines, is this factor times the square root of the load, which is in machines too. */
   readonly spareFactor: number;
   readonly idleMs: number;
   /** The time from a request within which its machine must join. */
@@ -66,17 +69,20 @@ export interface PoolSettings {
   readonly lifetimeMs?: number;
   /** The attempts after which a machine is replaced. Absent: any number. */
   readonly jobsPerMachine?: number;
-  /** Of one machine for an hour, in any unit that all pools share. */
+  /** The cost of one machine for an hour, in any unit that all pools share. */
   readonly cost: number;
 }
 
 /** What each machine offers. */
 export interface MachineSettings {
-  /** Including its devices. */
+  /** The machine's resources, including its devices. */
   readonly total: Resources;
-  /** Including those that a worker sets itself: `os`, `arch`, and those of its isolations and devices. */
+  /**
+   * The machine's labels, including those that a worker sets itself: `os`, `arch`, and those of its isolations and
+   * devices.
+   */
   readonly labels: Readonly<Record<string, string>>;
-  /** As the user wrote them, for the worker's flags `--label`, `--resource`, `--device` and so on. */
+  /** The values as the user wrote them, for the worker's flags `--label`, `--resource`, `--device` and so on. */
   readonly declared?: {
     readonly labels?: Readonly<Record<string, string>>;
     readonly resources?: Readonly<Record<string, number>>;
@@ -99,7 +105,7 @@ export interface DriverSettings {
 }
 
 export interface SparePeriod {
-  /** Days of the week on which it begins; 0 is Sunday. */
+  /** The days of the week on which the period begins; 0 is Sunday. */
   readonly days: readonly number[];
   /** Minutes after midnight. If `to` is not after `from`, the period ends on the next day. */
   readonly from: number;
@@ -113,10 +119,10 @@ export const PROBLEM_KINDS = ['shortage', 'refused', 'unreachable', 'machine'] a
 export interface PoolProblem {
   /** `shortage`: a quota or the engine's capacity. `machine`: machines do not join, work or stop. */
   readonly kind: (typeof PROBLEM_KINDS)[number];
-  /** With the engine's own words. */
+  /** The description of the problem, which includes the engine's own words. */
   readonly message: string;
   readonly since: Timestamp;
-  /** In a row. With 0, the problem is only shown, and delays no request. */
+  /** The number of consecutive failures. With 0, the problem is only shown, and delays no request. */
   readonly failures: number;
   /** Before this time the pool requests nothing, and other pools take its jobs. */
   readonly retryAt: Timestamp;
@@ -125,26 +131,26 @@ export interface PoolProblem {
 /** What the jobs of one project have used of a pool. */
 export interface PoolUse {
   readonly pool: string;
-  /** Null: the projects for which `poolUseRecords` left no room. */
+  /** The project, or null for all projects for which `poolUseRecords` left no room. */
   readonly project: string | null;
   /** The time of their attempts, each multiplied by the largest share that it requested of a resource of its machine. */
   readonly machineMs: number;
 }
 
 /**
- * The log index of the last change of its settings, which no later pool of that name repeats. A pool that was set
- * without `conditionalChanges` has only its revision, which is below every later index.
+ * Returns the log index of the last change of a pool's settings, which no later pool of that name repeats. A pool that
+ * was set without `conditionalChanges` has only its revision, which is below every later index.
  */
 export function indexOfPool({ index, revision }: Pool): number {
   return index ?? revision;
 }
 
-/** The time since the engine has accepted it. */
+/** Returns the time since the engine accepted the machine. */
 export function machineAgeMs({ acceptedAt }: Machine, now: Timestamp): number {
   return Math.max(0, now - (acceptedAt ?? now));
 }
 
-/** The largest part of one resource of a machine that a job requests. */
+/** Returns the largest fraction of any one resource of a machine that a job requests. */
 export function machineShare(demand: Resources, total: Resources): number {
   const part = (wanted: number, of: number): number => (of > 0 ? Math.min(1, wanted / of) : 0);
   return Math.max(

@@ -4,22 +4,22 @@ import type { Pool, PoolProblem } from './pool.ts';
 
 /** After these times a machine is late. */
 const LATE = {
-  /** To join: this many usual starts of its pool, within these limits. */
+  /** A machine must join within this many usual start times of its pool, bounded by the next two values. */
   starts: 2,
   leastStartMs: 3 * 60_000,
   mostStartMs: 15 * 60_000,
-  /** To be gone, and the same if its stop has failed. */
+  /** A stopping machine must be gone within this time, or within the next one if its stop has failed. */
   stopMs: 5 * 60_000,
   failedStopMs: 60_000,
 } as const;
 
-/** Begins the message of a machine whose stop has failed. */
+/** The beginning of the message of a machine whose stop has failed. */
 export const NOT_STOPPED = 'not stopped yet';
 
 /**
- * The last failure that the manager has recorded, or else the machine that has been late for longest. The latter follows
- * from the time alone, so it covers every cause, even a manager that does nothing.
- * @param machines all that the pool has
+ * Returns the last failure that the manager has recorded, or else a problem for the machine that has been late for
+ * longest. The latter follows from the time alone, so it covers every cause, even a manager that does nothing.
+ * @param machines all machines of the pool
  */
 export function problemOf(pool: Pool, machines: readonly Machine[], now: Timestamp): PoolProblem | null {
   if (pool.problem !== null && pool.problem.failures > 0) return pool.problem;
@@ -29,19 +29,26 @@ export function problemOf(pool: Pool, machines: readonly Machine[], now: Timesta
   return { ...describeLate(late), since, failures: 0, retryAt: since };
 }
 
-/** The kind of problem for monitoring. It includes the two causes that have fields of their own in the API. */
+/**
+ * Returns the kind of problem for monitoring. That includes a missing manager and a mismatch, which have fields of
+ * their own in the API.
+ */
 export function alertOf(pool: Pool, machines: readonly Machine[], now: Timestamp): PoolProblem['kind'] | null {
   if (pool.manager === null && pool.state !== 'paused' && pool.isHeld !== true) return 'unreachable';
   return problemOf(pool, machines, now)?.kind ?? (pool.mismatch === undefined ? null : 'machine');
 }
 
-/** While the engine has a problem, a request that it has not answered, or is holding back, is late at once. */
+/**
+ * Returns the time from which a machine is late to join. While the engine has a problem, a request that it has not
+ * answered, or is holding back, is late at once.
+ */
 export function lateToJoinAt(
   { startMs, problem }: Pool,
   { state, requestedAt, message }: Pick<Machine, 'state' | 'requestedAt' | 'message'>,
 ): Timestamp {
   const kind = problem?.kind;
-  if (state === 'requested' ? kind === 'unreachable' : kind === 'shortage' && message !== undefined) return requestedAt;
+  const isStalled = state === 'requested' ? kind === 'unreachable' : kind === 'shortage' && message !== undefined;
+  if (isStalled) return requestedAt;
   return requestedAt + Math.min(Math.max(LATE.starts * (startMs ?? 0), LATE.leastStartMs), LATE.mostStartMs);
 }
 

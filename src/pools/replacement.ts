@@ -5,7 +5,7 @@ import type { Pool } from './pool.ts';
 
 /** The share of a pool's machines that may be out of service for their replacement. */
 const REPLACED_SHARE = 0.25;
-/** Between a stop and the next drain, so that a short lull does not take all machines away. */
+/** The pause between a stop and the next drain, so that a short lull does not take all machines away. */
 const STEP_MS = 10_000;
 /** The least time for which an outdated machine drains, even if jobs wait for its room. */
 const LEAST_DRAIN_MS = 5 * 60_000;
@@ -15,9 +15,9 @@ const OVERDUE_MS = 30 * 60_000;
 export interface ReplacementInput {
   readonly pool: Pool;
   readonly edit: Edit;
-  /** All that the pool has. */
+  /** All machines of the pool. */
   readonly machines: readonly MachineInput[];
-  /** The outdated ones that would otherwise go on taking jobs, the most valuable first. */
+  /** The outdated machines that would otherwise go on taking jobs, the most valuable first. */
   readonly serving: readonly MachineInput[];
   /** The number of machines that are about to be requested. */
   readonly planned: number;
@@ -26,8 +26,8 @@ export interface ReplacementInput {
 }
 
 /**
- * The next step in replacing outdated machines. Until a machine has proved that the new settings work, the pool
- * only tries one, and gives up an old one only if it has no other place for that.
+ * Decides the next step in replacing outdated machines. Until a machine has proved that the new settings work, the pool
+ * only tries one, and gives up an old machine only if it has no other room for that trial.
  * @returns the machines to drain, or `try` for a new one
  */
 export function nextReplacement(input: ReplacementInput): readonly MachineInput[] | 'try' {
@@ -55,8 +55,8 @@ export function nextReplacement(input: ReplacementInput): readonly MachineInput[
 }
 
 /**
- * From then on waiting jobs can cancel the drain of an outdated machine. Each drain may last at least twice as long as
- * the previous one, so one of them outlasts the jobs.
+ * Returns the time from which waiting jobs can cancel the drain of an outdated machine. Each drain may last at least
+ * twice as long as the previous one, so some drain eventually outlasts the jobs.
  */
 export function drainedUntil({ changedAt = 0 }: MachineInput, edit: Edit): Timestamp {
   return changedAt + Math.max(LEAST_DRAIN_MS, changedAt - edit.at);

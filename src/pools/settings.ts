@@ -14,7 +14,7 @@ import type { MachineSettings, PoolSettings, SparePeriod } from './pool.ts';
 
 /** The settings of a pool as users write them, and their conversion to and from the form of the state. */
 
-/** It begins the names of its machines, which are DNS labels. */
+/** The schema of a pool's name. The name begins the names of the pool's machines, which are DNS labels. */
 export const poolName = z
   .string()
   .regex(
@@ -25,7 +25,7 @@ export const poolName = z
 const DAYS = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'] as const;
 const DAY_MINUTES = 24 * 60;
 const LONGEST_MS = 365 * DAY_MINUTES * 60_000;
-/** A worker ends its jobs 20 s before its deadline. */
+/** The shortest allowed lifetime. A worker ends its jobs 20 s before its deadline. */
 const LIFETIME_MIN_MS = 60_000;
 const SPARE_FACTOR_MAX = 10;
 /** The labels that a worker gets from its pool, its isolations and its devices. */
@@ -170,7 +170,7 @@ export const poolFileSchema = z
 export type PoolFile = z.output<typeof poolFileSchema>;
 
 const STARTING_MAX = 50;
-/** As deep as `checkInput` looks. */
+/** The maximum nesting of settings, which is as deep as `checkInput` looks. */
 const DEPTH_MAX = 16;
 
 /** @throws Rejection `invalidRequest`, `unknownField` */
@@ -201,7 +201,7 @@ function expectEach(
   }
 }
 
-/** `withPlatform` completes the labels. */
+/** Converts settings to the form of the state. `withPlatform` completes the labels afterwards. */
 export function toPoolSettings(file: PoolFile): PoolSettings {
   const { driver, url: urls, ca, projects, min, max, spare, lifetime, jobsPerMachine, cost } = file;
   return {
@@ -320,6 +320,7 @@ function isTimeZone(timeZone: string): boolean {
   try {
     return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone !== '';
   } catch {
+    // `Intl.DateTimeFormat` throws for a name that it does not know.
     return false;
   }
 }

@@ -2,7 +2,7 @@ import { exactSize } from '../base/units.ts';
 import type { Pool } from './pool.ts';
 import { poolFileSchema, toPoolFile, toPoolSettings } from './settings.ts';
 
-/** The settings for editing. Where their text was not kept, they are given with units and without defaults. */
+/** Returns the settings for editing. If their text was not kept, they are written with units and without defaults. */
 export function writtenSettingsOf({ written, settings }: Pick<Pool, 'written' | 'settings'>): Record<string, unknown> {
   if (written !== undefined) return JSON.parse(written) as Record<string, unknown>;
   const { driver, machine, max, ...optional } = toPoolFile(settings);
