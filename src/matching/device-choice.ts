@@ -10,10 +10,13 @@ interface Machine {
   readonly devices?: readonly OfferedDevice[];
 }
 
-/** Without a project, devices that are kept for one count as free. */
+/** What a job asks of devices. If no project is given, devices that are kept for a project count as free. */
 export type DeviceRequirements = Pick<JobPlan, 'demand' | 'constraints'> & { readonly project?: string };
 
-/** What a live attempt has. One that began before its runner accepted assignments holds unknown devices. */
+/**
+ * The demand and devices of a live attempt. An attempt that began before its runner accepted assignments of devices
+ * holds unknown ones.
+ */
 export interface DeviceHolding {
   readonly demand: Resources;
   readonly devices?: readonly AssignedDevice[] | undefined;
@@ -26,7 +29,7 @@ export function asksForIsolation({ constraints }: Pick<DeviceRequirements, 'cons
   return constraints.some(({ label }) => ISOLATED_LABELS.has(label));
 }
 
-/** The kinds of the machine's devices that the job requests. */
+/** Returns the kinds of the machine's devices that the job requests. */
 export function requestedKinds(
   { devices }: Machine,
   { demand }: Pick<DeviceRequirements, 'demand'>,
@@ -37,7 +40,10 @@ export function requestedKinds(
   );
 }
 
-/** The constraints that select among the devices of a kind. A device cannot stand in for a label of its machine. */
+/**
+ * Returns the constraints that select among the devices of a kind. A constraint on a label that the machine itself has
+ * is never one of them.
+ */
 export function constraintsOnDevices(
   machine: Machine,
   { constraints }: DeviceRequirements,
@@ -49,7 +55,7 @@ export function constraintsOnDevices(
   );
 }
 
-/** Whether the machine meets one constraint of the job, or else one of the devices that the job requests. */
+/** Whether a constraint of the job is met, either by the machine or by the devices that the job requests. */
 export function meetsConstraint(machine: Machine, requirements: DeviceRequirements, constraint: Constraint): boolean {
   if (machine.devices === undefined || Object.hasOwn(machine.labels, constraint.label))
     return matches(constraint, machine.labels);
@@ -61,7 +67,7 @@ export function meetsConstraint(machine: Machine, requirements: DeviceRequiremen
   return kinds.every((kind) => suitableDevices(machine, only, kind).length > 0);
 }
 
-/** The devices of a kind that meet all constraints on them, whether they are free or not. */
+/** Returns the devices of a kind that meet all constraints on them, whether they are free or not. */
 export function suitableDevices(machine: Machine, requirements: DeviceRequirements, kind: string): OfferedDevice[] {
   const constraints = constraintsOnDevices(machine, requirements, kind);
   return devicesOfKind(machine, kind).filter(({ labels }) => constraints.every((one) => matches(one, labels)));
@@ -80,7 +86,7 @@ export function isKeptFrom(machine: Machine, requirements: DeviceRequirements, {
   return asksForIsolation(requirements) || !Object.hasOwn(machine.labels, isolationLabel('process'));
 }
 
-/** The devices of a kind that the job could get now. Null: the runner process chooses, and any would do. */
+/** Returns the devices of a kind that the job could get now, or null if any would do and the runner process chooses. */
 export function freeDevices(
   machine: Machine,
   requirements: DeviceRequirements,
@@ -100,9 +106,9 @@ export function freeDevices(
 }
 
 /**
- * The devices that a new attempt of the job gets, in the order in which the machine lists them.
- * @param avoided are taken last
- * @returns null if too few suitable ones are free
+ * Chooses the devices for a new attempt of the job, in the order in which the machine lists them.
+ * @param avoided the devices to choose last
+ * @returns null if too few suitable devices are free
  */
 export function chooseDevices(
   machine: Machine,

@@ -36,11 +36,13 @@ export type Wanted = Pick<JobPlan, 'demand' | 'constraints'> & { readonly projec
 export interface Demand {
   /** A field of `Resources`, or the name of a custom resource. */
   readonly resource: string;
-  /** The amount in the units of `Resources`, and how many of these make one unit in a spec. */
+  /** The amount, in the units of `Resources`. */
   readonly wanted: number;
+  /** The number of units of `Resources` that make one unit in a spec. */
   readonly perUnit: number;
   /** The path of the field in a spec. */
   readonly field: string;
+  /** Reads the amount of this resource. */
   readonly of: (resources: Resources) => number;
 }
 
@@ -54,7 +56,10 @@ export function accepts(runner: Capacity & Readiness, wanted: Wanted): boolean {
   return takesJobs(runner) && meetsConstraints(runner, wanted);
 }
 
-/** Whether the runner is for all jobs, or for those that ask for its executor and this is one of them. */
+/**
+ * Whether the runner is open to the job. A hosted runner with an executor label runs only jobs that ask for an
+ * executor.
+ */
 export function isOpenTo({ labels, hosted }: Capacity, { constraints }: Pick<Wanted, 'constraints'>): boolean {
   if (hosted === undefined || !Object.hasOwn(labels, EXECUTOR_LABEL)) return true;
   return constraints.some(({ label, operator }) => label === EXECUTOR_LABEL && operator === 'in');
@@ -73,12 +78,12 @@ function meetsConstraints(runner: Capacity, wanted: Wanted): boolean {
   return isOpenTo(runner, wanted) && wanted.constraints.every((one) => meetsConstraint(runner, wanted, one));
 }
 
-/** The resources that all jobs of a runner may take together. */
+/** Returns the resources that all jobs of a runner may use together. */
 export function resourceBounds({ total, hosted }: Capacity): Resources {
   return hosted?.resources === 'uncounted' ? PLENTY : total;
 }
 
-/** The maximum number of attempts that a runner holds. */
+/** Returns the maximum number of attempts that a runner holds. */
 export function attemptLimit({ hosted, worker }: Pick<Capacity, 'hosted' | 'worker'>): number {
   return hosted?.maxJobs ?? Math.min(worker?.jobsLeft ?? Infinity, LIMITS.runnerAttempts);
 }
@@ -93,6 +98,7 @@ export function hasRoom(offer: { readonly free: Resources; readonly attempts: nu
   return offer.attempts < LIMITS.runnerAttempts && fits(demand, offer.free);
 }
 
+/** Splits a job's demand into one entry for each built-in and each requested custom resource. */
 export function demandsByResource({ demand }: Pick<Wanted, 'demand'>): Demand[] {
   const demands: Demand[] = BUILT_IN_RESOURCES.map(({ resource, field, perUnit }) => ({
     resource,

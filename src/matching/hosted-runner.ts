@@ -3,20 +3,23 @@ import type { Timestamp } from '../base/time.ts';
 
 /** What the cluster knows of a runner that is not a member: it has no replica, and asks any node for its jobs. */
 export interface HostedRunner {
-  /** Its name for users. */
+  /** The name that users see. */
   readonly name: string;
   /** The token with which it talks to the nodes. */
   readonly token: TokenId;
-  /** Jobs that it runs at the same time. */
+  /** The maximum number of jobs that the runner runs at the same time. */
   readonly maxJobs: number;
   /**
-   * `uncounted`: it decides itself whether it has room for another job, so the demands of jobs are not compared with its
-   * total, which is zero.
+   * With `uncounted`, the runner itself decides whether it has room for another job. The demands of jobs are then not
+   * compared with its total, which is zero.
    */
   readonly resources: 'counted' | 'uncounted';
-  /** It is lost when no node has heard from it for so long, and so is a job that it does not report about. */
+  /**
+   * The runner is lost when no node has heard from it for this long. So is a job that it has not reported on for this
+   * long.
+   */
   readonly silenceMs: number;
-  /** When it was declared lost. Its record is removed a day later. */
+  /** When the runner was declared lost. Its record is removed a day later. */
   readonly lostAt?: Timestamp;
 }
 
@@ -25,11 +28,11 @@ export const EXECUTOR_LABEL = 'executor';
 
 /** What a token says about the runners that use it. */
 export interface RunnerTerms {
-  /** The protocol that they speak. */
+  /** The protocol that the runners speak. */
   readonly protocol: 'gitlab';
-  /** Their labels, besides those of their machines. */
+  /** The labels that the runners get in addition to those of their machines. */
   readonly labels: Readonly<Record<string, string>>;
-  /** Jobs that each of them runs at the same time. */
+  /** The maximum number of jobs that each runner runs at the same time. */
   readonly maxJobs: number;
   /** How long a request for a job waits for one. */
   readonly waitMs: number;

@@ -22,15 +22,16 @@ const HOW_TO_OFFER_PRIVILEGED = 'start a worker as root with --privileged, or se
 /** The reason why no known runner could run a job, even an idle one, and no machine that a pool could add. */
 export interface Infeasible {
   readonly message: string;
-  /** The field of the spec; null if several fields cause it together. */
+  /** The field of the spec that is the cause, or null if several fields cause it together. */
   readonly field: string | null;
 }
 
 /**
- * The message says nothing about pools that do not serve the job's project. A worker that is only too old counts as able,
- * so that the job waits for its upgrade.
- * @param clusterHas needed by the state machine, whose results must equal those of older members
- * @returns null if some runner or pool could run the job
+ * Explains why a job can never run, or returns null if some runner or pool could run it. The message says nothing about
+ * pools that do not serve the job's project. A worker that is merely too old counts as able, so that the job waits for
+ * its upgrade.
+ * @param clusterHas tests the cluster's features. The state machine passes it, because its results must equal those of
+ *   older members.
  */
 export function whyInfeasible(
   known: Iterable<Capacity>,
@@ -109,7 +110,7 @@ export function whyInfeasible(
   );
 }
 
-/** Null unless the constraints leave too few devices of one kind on every runner. */
+/** Returns a reason if the constraints leave too few devices of one kind on every runner, and otherwise null. */
 function whyTooFewDevices(runners: readonly Capacity[], wanted: WantedOfPool, none: string): Infeasible | null {
   for (const kind of Object.keys(wanted.demand.custom)) {
     const selecting = new Set(runners.flatMap((runner) => constraintsOnDevices(runner, wanted, kind)));

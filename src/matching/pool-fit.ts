@@ -4,10 +4,13 @@ import { offeredDevices } from '../resources/devices.ts';
 import { type Capacity, couldHold, demandsByResource, type Wanted } from './feasibility.ts';
 import { POOL_LABEL, servesProject } from './worker.ts';
 
-/** Without a timeout, a job fits into any lifetime. */
+/** A job's requirements together with its timeout. A job without a timeout fits into any lifetime. */
 export type WantedOfPool = Wanted & { readonly timeoutMs?: number | null };
 
-/** The pools that may ever add a machine for this project. A pause or a problem ends some time, so such pools count. */
+/**
+ * Returns the pools that may ever add a machine for this project. Pools that are paused or have a problem count,
+ * because that is temporary.
+ */
 export function poolsServing(pools: Iterable<Pool>, project: string | undefined): Pool[] {
   return [...pools].filter(
     ({ state, settings }) =>
@@ -17,7 +20,7 @@ export function poolsServing(pools: Iterable<Pool>, project: string | undefined)
   );
 }
 
-/** What a pool declares about each of its machines. */
+/** Returns the resources, labels and devices that a pool declares for each of its machines. */
 export function declaredBy({ name, settings: { machine } }: Pool): Capacity {
   const { total, labels } = machine;
   const devices = offeredDevices(total, labels);
@@ -27,6 +30,7 @@ export function declaredBy({ name, settings: { machine } }: Pool): Capacity {
 /** The part of a lifetime that jobs cannot use: a worker needs some seconds to join, and ends its jobs 20 s early. */
 export const LIFETIME_MARGIN_MS = 25_000;
 
+/** Whether a new machine of the pool lives longer than the job's timeout plus the margin. */
 export function outlasts(
   { settings: { lifetimeMs } }: Pool,
   { timeoutMs }: WantedOfPool,
@@ -35,14 +39,14 @@ export function outlasts(
   return lifetimeMs === undefined || (timeoutMs ?? -Infinity) + marginMs < lifetimeMs;
 }
 
-/** The pools on whose new machines such a job could run. */
+/** Returns the pools on whose new machines such a job could run. */
 export function poolsFor(pools: Iterable<Pool>, wanted: WantedOfPool): Pool[] {
   return poolsServing(pools, wanted.project).filter(
     (pool) => couldHold(declaredBy(pool), wanted) && outlasts(pool, wanted),
   );
 }
 
-/** How many such jobs one new machine of the pool holds at once. */
+/** Returns how many such jobs one new machine of the pool holds at once. */
 export function jobsOnMachine({ settings }: Pool, wanted: Wanted): number {
   const demands = demandsByResource(wanted).filter((demand) => demand.wanted > 0);
   const fitting = demands.map(({ of, wanted: amount }) => Math.floor(of(settings.machine.total) / amount));

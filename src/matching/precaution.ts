@@ -5,12 +5,12 @@ import type { WorkerRunner } from './worker.ts';
 export interface Neighbours {
   /** The number of attempts of each project that has any. */
   readonly projects: Map<string, number>;
-  /** The attempts with the precaution `apart`. */
+  /** The number of attempts with the precaution `apart`. */
   suspects: number;
 }
 
 interface Cautious {
-  /** Absent: it is not compared. */
+  /** If absent, the job's project is not compared with those of its neighbours. */
   readonly project?: string;
   readonly precaution?: Precaution | undefined;
 }
@@ -20,13 +20,14 @@ interface Occupied {
   readonly neighbours?: Neighbours | undefined;
 }
 
+/** Whether the job is suspected of having ended a machine. */
 export function isSuspect({ precaution }: Cautious): boolean {
   return precaution?.kind === 'apart';
 }
 
 /**
- * Whether a job and those at a runner may run together, if any is a suspect. That applies only to the machines of pools,
- * because only a pool can provide another.
+ * Whether a job may run beside the jobs at a runner, given that any of them may be a suspect. Precautions apply only on
+ * the machines of pools, because only a pool can provide another machine.
  */
 export function meetsPrecautions({ record, neighbours }: Occupied, job: Cautious): boolean {
   const { project } = job;
@@ -37,6 +38,7 @@ export function meetsPrecautions({ record, neighbours }: Occupied, job: Cautious
   return project === undefined || projects.keys().every((other) => other === project);
 }
 
+/** Counts an attempt that begins (1) or ends (-1) at a worker. */
 export function countNeighbour(neighbours: Neighbours, job: Cautious & { readonly project: string }, by: 1 | -1): void {
   const attempts = (neighbours.projects.get(job.project) ?? 0) + by;
   if (attempts === 0) neighbours.projects.delete(job.project);

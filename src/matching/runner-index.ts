@@ -3,13 +3,13 @@ import type { Neighbours } from './precaution.ts';
 
 /** Something that is derived from the runners, and updated when it is used. */
 export interface RunnerView<Runner> {
-  /** Adds the runner, or takes note of what has changed there. */
+  /** Adds the runner, or updates the view after a change of the runner. */
   put(runner: Runner): void;
-  /** The runner may be unknown to the view. */
+  /** Removes the runner, which may be unknown to the view. */
   remove(runner: Runner): void;
 }
 
-/** Views that share a limit. */
+/** A class of views, and the maximum number of them that the index keeps. */
 export interface ViewKind<Runner, View extends RunnerView<Runner>> {
   readonly most: number;
   /** Prevents two kinds with different views from being confused. */
@@ -18,7 +18,7 @@ export interface ViewKind<Runner, View extends RunnerView<Runner>> {
 
 interface Kept<Runner> {
   readonly view: RunnerView<Runner>;
-  /** The number of changes in the journal that it has seen. */
+  /** The number of changes in the journal that the view has seen. */
   seen: number;
 }
 
@@ -33,7 +33,7 @@ const LEAST_JOURNAL = 256;
 export class RunnerIndex<
   Runner extends { readonly record: Capacity; readonly claims?: object; readonly neighbours?: Neighbours },
 > {
-  /** In no particular order. */
+  /** All runners, in no particular order. */
   readonly list: readonly Runner[];
   /** The runners at which queued jobs have claims. */
   readonly claimed = new Set<Runner>();
@@ -41,7 +41,9 @@ export class RunnerIndex<
   readonly #withProjects = new Set<Runner>();
   readonly #withEnds = new Set<Runner>();
   readonly #withDevices = new Set<Runner>();
-  /** By label and value. A label is indexed from the first time that a job asks for it and a runner has it. */
+  /**
+   * The runners by label and value. A label is indexed from the first time that a job asks for it and a runner has it.
+   */
   readonly #byLabel = new Map<string, Map<string, Set<Runner>>>();
   /** How many runners have each label. */
   readonly #labelCounts = new Map<string, number>();
@@ -106,8 +108,8 @@ export class RunnerIndex<
   }
 
   /**
-   * The runners that meet the most selective `==` or `in`, and those whose devices may meet it. Null: no such constraint
-   * leaves fewer than `most`.
+   * Returns the runners that meet the most selective `==` or `in` constraint, and those whose devices may meet it.
+   * Returns null if no such constraint leaves fewer than `most` runners.
    */
   labelled({ constraints, demand }: Wanted, most: number): readonly Runner[] | null {
     let fewest: readonly ReadonlySet<Runner>[] | null = null;
@@ -127,7 +129,7 @@ export class RunnerIndex<
     return [...new Set(found).union(this.#withDevices)];
   }
 
-  /** The view with this key after all changes so far; null: it is not kept. */
+  /** Brings the view with this key up to date and returns it. Returns null if the index does not keep it. */
   view<View extends RunnerView<Runner>>(kind: ViewKind<Runner, View>, key: string): View | null {
     const kept = this.#views.get(kind)?.get(key);
     if (kept === undefined || !(kept.view instanceof kind.type)) return null;
@@ -142,11 +144,12 @@ export class RunnerIndex<
     return kept.view;
   }
 
+  /** Whether the index has room for another view of this kind. */
   mayKeep<View extends RunnerView<Runner>>(kind: ViewKind<Runner, View>): boolean {
     return (this.#views.get(kind)?.size ?? 0) < kind.most;
   }
 
-  /** @param view one that is up to date */
+  /** Stores a view, which must be up to date, and maintains it from now on. */
   keep<View extends RunnerView<Runner>>(kind: ViewKind<Runner, View>, key: string, view: View): View {
     const views = this.#views.get(kind) ?? new Map<string, Kept<Runner>>();
     this.#views.set(kind, views.set(key, { view, seen: this.#journal.length }));
@@ -201,7 +204,7 @@ export class RunnerIndex<
   }
 }
 
-/** Keeps the runner in the set as long as it has the value. */
+/** Adds the runner to the set if the value is defined, and removes it otherwise. */
 function include<Runner>(set: Set<Runner>, runner: Runner, value: unknown): void {
   if (value !== undefined) set.add(runner);
   else if (set.size > 0) set.delete(runner);

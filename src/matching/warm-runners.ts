@@ -13,18 +13,18 @@ const SLOW_START_MS = 3000;
 /** How many of a job's image, input tree and caches a runner has. Small ones load quickly. */
 export type Warmth = Readonly<Record<'large' | 'small', number>>;
 
-/** What a machine may have of a job. */
+/** The fields of a spec that name files which a machine may already have. */
 type FilesOfJob = Pick<JobSpec, 'image' | 'inputs' | 'caches' | 'project'>;
 
 interface UsedContent {
   readonly key: string;
-  /** False: only a slow start can show it. */
+  /** Whether the content is known to be large. Otherwise only a slow start can show that it is. */
   readonly isLarge: boolean;
 }
 
 interface Content {
   size: keyof Warmth;
-  /** The most recent is last. */
+  /** The runners that have used the content, with the most recent last. */
   readonly runners: Set<NodeId>;
 }
 
@@ -48,7 +48,7 @@ export class WarmRunners {
     }
   }
 
-  /** The runners that probably have files of such a job. Some may no longer exist. */
+  /** Returns the runners that probably have files of such a job. Some of them may no longer exist. */
   of(spec: FilesOfJob): ReadonlyMap<NodeId, Warmth> {
     if (this.#contents === null || (spec.image ?? spec.inputs ?? spec.caches) === undefined) return NONE;
     const found = new Map<NodeId, Record<keyof Warmth, number>>();
@@ -79,7 +79,7 @@ export class WarmRunners {
   }
 }
 
-/** What a machine loads for a job. A job gains nothing from a cache that it only writes. */
+/** Returns the contents that a machine loads for a job. A cache that the job only writes is not among them. */
 function contentsOf({ image, inputs, caches, project = DEFAULT_NAME }: FilesOfJob): readonly UsedContent[] {
   const contents: UsedContent[] = [];
   if (inputs?.rootDigest !== undefined) contents.push({ key: inputs.rootDigest, isLarge: false });

@@ -8,20 +8,25 @@ export const POOL_LABEL = 'pool';
 
 /** What the cluster knows of a runner that is not a member, and on which the leader places jobs. */
 export interface WorkerRunner {
-  /** Its name for users. */
+  /** The name that users see. */
   readonly name: string;
   readonly pool: string;
-  /** Names and patterns such as `team-a/*`. Absent: it runs jobs of all projects. */
+  /** The projects that the worker serves, as names and patterns such as `team-a/*`. If absent, it serves all. */
   readonly projects?: readonly string[];
-  /** The token of its pool. Absent: it came with the token of its machine. */
+  /** The pool's token with which the worker registered. Absent if it used the token of its machine. */
   readonly token?: TokenId;
-  /** Absent: the cluster does not manage its machine. */
+  /** The name of the worker's machine. Absent if the cluster does not manage the machine. */
   readonly machine?: string;
-  /** Only its pool drains it, which may be cancelled, so the worker must not exit when it is idle. */
+  /**
+   * Set if only the pool drains the worker. That drain may be cancelled, so the worker must not exit when it is idle.
+   */
   readonly drainedByPool?: true;
-  /** When its machine ends. Absent: not known. */
+  /** The time at which the worker's machine ends, if that is known. */
   readonly endsAt?: Timestamp;
-  /** The attempts that it may still hold, including its current ones. It drains at zero. Absent: any number. */
+  /**
+   * The number of attempts that the worker may still hold, including its current ones. It drains at zero. If absent,
+   * there is no limit.
+   */
   readonly jobsLeft?: number;
   /** When it was declared lost. Its record is removed `lostWorkerKeptMs` later. */
   readonly lostAt?: Timestamp;
@@ -30,7 +35,7 @@ export interface WorkerRunner {
 /** What the token of a pool says about the workers that register with it. */
 export interface WorkerTerms {
   readonly pool: string;
-  /** Absent: all. */
+  /** The projects that the workers serve. If absent, they serve all. */
   readonly projects?: readonly string[];
   /** How many workers may ever register. Absent: any number. */
   readonly uses?: number;

@@ -5,7 +5,7 @@ import { SortedRun } from './sorted-run.ts';
 
 interface Build {
   readonly actions: JobClasses;
-  /** Its key in the order of turns. */
+  /** The build's key in the order of turns. */
   turn: number;
   /** An earlier turn that only this action may use. */
   saved: { readonly turn: number; readonly action: QueuedJob } | null;
@@ -30,7 +30,7 @@ export class BuildRota {
     return this.#builds.size;
   }
 
-  /** For each of the next turns, the actions that may use it. */
+  /** Returns, for each of the next turns, the actions that may use it. */
   nextTurns(count: number): readonly JobClasses[] {
     return this.#inTurn.head(count);
   }

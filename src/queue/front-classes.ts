@@ -20,7 +20,7 @@ export class FrontClasses {
   /** By the priority of their first jobs, then by the key of the class. */
   readonly #byPriority = new Map<number, Map<string, SameClass>>();
 
-  /** @returns what to remove when the lane has changed */
+  /** Adds the front classes of a lane, and returns the entries to pass to `remove` when the lane has changed. */
   add(lane: Lane): readonly FrontClass[] {
     const added: FrontClass[] = [];
     for (const jobClass of lane.classes.head(CLASSES_PER_LANE)) {
@@ -45,7 +45,10 @@ export class FrontClasses {
     }
   }
 
-  /** For each class those with a first job of this priority, the longest waiting first. */
+  /**
+   * Returns one heap for each class whose first job in some lane has this priority. Each heap has the longest waiting
+   * entry first.
+   */
   ofPriority(priority: number): Iterable<Pick<SameClass, 'values'>> {
     return this.#byPriority.get(priority)?.values() ?? [];
   }

@@ -1,11 +1,11 @@
 import TinyQueue from 'tinyqueue';
 
 export interface HeapEntry {
-  /** Its index in the heap, which only the heap changes; -1: it is not in it. */
+  /** The entry's index in the heap, or -1 if it is not in the heap. Only the heap changes it. */
   heapIndex: number;
 }
 
-/** A heap whose entries can be moved and removed. Between two calls only one entry may change its order. */
+/** A heap whose entries can be moved and removed. Between two calls, the sort key of at most one entry may change. */
 export class IndexedHeap<Entry extends HeapEntry> {
   readonly #entries: Entry[] = [];
   readonly #compare: (a: Entry, b: Entry) => number;

@@ -7,7 +7,7 @@ import { SortedRun } from './sorted-run.ts';
 
 /** Jobs with the same demand, constraints and precaution: if one of them does not fit on a runner, none does. */
 export interface JobClass {
-  /** The same in all lanes. */
+  /** The key of the class, which is the same in all lanes. */
   readonly key: string;
   readonly demand: JobPlan['demand'];
   readonly constraints: JobPlan['constraints'];
@@ -29,7 +29,7 @@ export class JobClasses {
     return this.#byFirst;
   }
 
-  /** @returns the class of the job */
+  /** Adds a job and returns its class. */
   add(job: QueuedJob): JobClass {
     const jobClass = this.#classFor(job.plan);
     const first = jobClass.jobs.firstKey();
@@ -38,7 +38,7 @@ export class JobClasses {
     return jobClass;
   }
 
-  /** @returns the class of the job, which may be empty now */
+  /** Removes a job and returns its class, which may be empty now. */
   remove(job: QueuedJob): JobClass {
     const jobClass = this.#byKey.get(classKey(job.plan));
     const first = jobClass?.jobs.firstKey();
@@ -48,7 +48,7 @@ export class JobClasses {
     return jobClass;
   }
 
-  /** The number of jobs with a smaller order key. */
+  /** Returns the number of jobs with a smaller order key. */
   rank(key: number): number {
     let rank = 0;
     for (const { jobs } of this.#byKey.values()) rank += jobs.rank(key);
@@ -72,6 +72,7 @@ export class JobClasses {
   }
 }
 
+/** Returns a key that is equal for the jobs of one class. */
 export function classKey({ demand, constraints, precaution }: JobPlan): string {
   const { cpuMilli, memoryBytes, gpu, diskBytes, custom } = demand;
   let key = `${cpuMilli} ${memoryBytes} ${gpu} ${diskBytes}`;

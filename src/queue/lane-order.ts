@@ -6,8 +6,8 @@ import type { JobClass } from './job-classes.ts';
 import type { Lane } from './lane.ts';
 
 /**
- * How many turns of a rota are considered in one round, which bounds its work. The others move up as these are used. If
- * none of these can start an action, the oldest action is next.
+ * The number of turns of a rota that one round considers, which bounds its work. Later turns move up as these are used.
+ * If none of these turns can start an action, the oldest action is next.
  */
 const TURNS_PER_ROUND = 100;
 
@@ -26,7 +26,7 @@ interface BuildTurn {
   readonly rota: OpenedRota;
   /** The first build of the rota. */
   readonly build: HeadsInOrder;
-  /** Its next action. */
+  /** The next action of that build. */
   readonly head: Head;
 }
 
@@ -79,7 +79,10 @@ export class LaneOrder {
     this.#passed.add(next.jobClass.key);
   }
 
-  /** Null: the job does not share its place, because it is not an action or no other build is waiting. */
+  /**
+   * Returns the turn that takes the place of this job. Returns null if the job keeps its place, for example because it
+   * is not an action or no other build is waiting.
+   */
   #turnInPlaceOf(job: QueuedJob): BuildTurn | null {
     const shared = this.#lane.rotaOf(job);
     if (shared === null) return null;

@@ -16,10 +16,10 @@ export type SharedClasses = Map<string, Pick<JobClass, 'demand' | 'constraints'>
 export class Lane {
   readonly queue: string;
   readonly project: string;
-  /** Unique for each lane. */
+  /** A number that is unique to this lane. */
   readonly number: number;
   readonly #classes = new JobClasses();
-  /** By the `priorityKey` of their actions. */
+  /** The rotas, by the `priorityKey` of their actions. */
   readonly #rotas = new Map<number, BuildRota>();
   readonly #sharedClasses: SharedClasses;
 
@@ -31,7 +31,7 @@ export class Lane {
     this.number = number;
   }
 
-  /** In the order of their first jobs. */
+  /** The lane's classes, in the order of their first jobs. */
   get classes(): JobClasses['byFirst'] {
     return this.#classes.byFirst;
   }
@@ -43,14 +43,17 @@ export class Lane {
     return jobClass === undefined || job === undefined ? null : { job, jobClass, key: orderKey(job) };
   }
 
-  /** @param key of a class that has jobs in this lane */
+  /** Returns the class with this key, which must have jobs in this lane. */
   classOf(key: string): JobClass {
     const jobClass = this.#classes.byKey.get(key);
     assert(jobClass !== undefined, 'the class of a queued job is in its lane');
     return jobClass;
   }
 
-  /** Returns the builds that take turns with the build of this job. Null: it is not an action, or there is no other. */
+  /**
+   * Returns the builds that take turns with the build of this job, or null if the job is not an action or there is no
+   * other build.
+   */
   rotaOf({ spec, plan }: QueuedJob): BuildRota | null {
     const rota = buildOf(spec) === null ? undefined : this.#rotas.get(priorityKey(plan));
     return rota !== undefined && rota.size > 1 ? rota : null;
@@ -70,12 +73,14 @@ export class Lane {
     if (build !== null) this.#removeAction(build, job);
   }
 
-  /** The number of jobs with a smaller key. */
+  /** Returns the number of jobs with a smaller order key. */
   rank(key: number): number {
     return this.#classes.rank(key);
   }
 
-  /** The number of jobs that come before this one for certain. An action may pass older jobs outside its build. */
+  /**
+   * Returns the number of jobs that certainly come before this one. An action may pass older jobs outside its build.
+   */
   ahead(job: QueuedJob): number {
     const build = buildOf(job.spec);
     const rota = this.rotaOf(job);

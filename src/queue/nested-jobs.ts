@@ -7,7 +7,7 @@ import { SortedRun } from './sorted-run.ts';
 
 const NONE: ReadonlySet<JobId> = new Set();
 
-/** Which jobs wait for nested jobs, and which nested jobs could borrow from them; derived from the jobs. */
+/** An index, derived from the jobs, of which jobs wait for nested jobs and which nested jobs could borrow from them. */
 export class NestedJobs {
   readonly #jobs: ReadonlyMap<JobId, UnfinishedJob>;
   readonly #byWaiter = new Map<JobId, Set<JobId>>();
@@ -23,16 +23,20 @@ export class NestedJobs {
     return this.#lenders;
   }
 
-  /** Nested jobs that are queued or wait for a permit of their group. If one of a run cannot borrow, none can. */
+  /**
+   * The nested jobs that are queued or wait for a permit of their group, in runs of equal jobs. If one job of a run
+   * cannot borrow, none can.
+   */
   get pending(): ReadonlyMap<string, Pick<SortedRun<QueuedJob | WaitingJob>, 'values' | 'size'>> {
     return this.#pending;
   }
 
-  /** The nested jobs that are not final. */
+  /** Returns the unfinished nested jobs that a job waits for. */
   below(waiter: JobId): ReadonlySet<JobId> {
     return this.#byWaiter.get(waiter) ?? NONE;
   }
 
+  /** Adds a job to the index. */
   enter(job: UnfinishedJob): void {
     if (this.#byWaiter.size > 0 && 'current' in job && this.#byWaiter.has(job.id)) this.#lenders.add(job.id);
     if (depthOf(job) === 0) return;

@@ -6,7 +6,7 @@ import { NO_USE, type Use, withOneLess, withOneMore } from './use.ts';
 /** What the jobs of a project and of everything below it use, over all queues. */
 export interface ProjectAccount {
   readonly name: string;
-  /** Of the project that contains this one. */
+  /** The account of the project that contains this one. */
   readonly above: ProjectAccount | null;
   /** The number of jobs that neither run nor are final. */
   readonly queued: number;
@@ -19,7 +19,7 @@ type Mutable = { -readonly [Key in keyof ProjectAccount]: ProjectAccount[Key] } 
 export class ProjectUse {
   readonly #accounts = new Map<string, Mutable>();
 
-  /** Of projects that have jobs themselves, or below them. */
+  /** The accounts of the projects that have jobs, either their own or those of projects below them. */
   get accounts(): ReadonlyMap<string, ProjectAccount> {
     return this.#accounts;
   }

@@ -10,7 +10,7 @@ import { SortedRun } from './sorted-run.ts';
 /** The queued jobs of one queue. */
 export interface QueueOfLanes {
   readonly name: string;
-  /** By project. */
+  /** The lanes, by project. */
   readonly lanes: ReadonlyMap<string, Lane>;
   readonly size: number;
   readonly priorities: Pick<PriorityCounts, 'highest'>;
@@ -37,7 +37,7 @@ export class JobQueue {
     return this.#size;
   }
 
-  /** The highest priority of any job; -1: nothing is queued. */
+  /** The highest priority of any job, or -1 if nothing is queued. */
   get highestPriority(): number {
     return this.#priorities.highest;
   }
@@ -101,8 +101,8 @@ export class JobQueue {
   }
 
   /**
-   * The number of jobs that certainly come before this one: those of higher priority, and those that its lane puts
-   * first.
+   * Returns the number of jobs that certainly come before this one: those of higher priority, and those that its lane
+   * puts first.
    */
   ahead(job: QueuedJob): number {
     const { queue, project, priority } = job.plan;
@@ -112,7 +112,7 @@ export class JobQueue {
     return ahead;
   }
 
-  /** The oldest job among the first `candidates` ones examined; null when nothing is queued. */
+  /** Returns the oldest of the first `candidates` jobs that are examined, or null if the caller sees no queued job. */
   oldest(candidates: number, sees: (project: string) => boolean = () => true): QueuedJob | null {
     let oldest: QueuedJob | null = null;
     let left = candidates;
@@ -165,7 +165,7 @@ class PriorityCounts {
   readonly #counts = new Uint32Array(LIMITS.priorityMax + 1);
   #highest = -1;
 
-  /** The highest priority of any job; -1: there is none. */
+  /** The highest priority of any job, or -1 if there is none. */
   get highest(): number {
     return this.#highest;
   }

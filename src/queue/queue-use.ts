@@ -15,7 +15,7 @@ import { type Capacity, dominantShare, NO_USE, type Use, useOfOne, withOneLess, 
 
 /** The usage of one project in one queue. */
 export interface ProjectInQueue extends Account {
-  /** The share that it is a part of. */
+  /** The innermost share that the project is a part of. */
   above: ShareAccount;
 }
 
@@ -32,7 +32,7 @@ type Owner = Pick<JobPlan, 'queue' | 'project'>;
 
 /** The usage of the cluster by queue and project, derived from the jobs and the runners. */
 export class QueueUse {
-  /** All that share the cluster. */
+  /** The root of the tree of shares. */
   readonly shares: ShareAccount = openShare('', null);
   readonly #settings: SharingSettings;
   readonly #queues = new Map<string, QueueAccount>();
@@ -59,6 +59,7 @@ export class QueueUse {
   }
 
   /**
+   * Updates the capacity after the total resources of a runner have changed.
    * @param before null for a new runner
    * @param after null for a removed one
    */
@@ -134,8 +135,9 @@ export class QueueUse {
   }
 
   /**
-   * Moves projects to the shares that they belong to now, after a queue or a project got its first settings or lost them.
-   * @param isChanged left out: all projects
+   * Moves projects to the shares that they belong to now, after a queue or a project got its first settings or lost
+   * them.
+   * @param isChanged selects the projects to move; by default, all
    */
   regroup(isChanged: (queue: string, project: string) => boolean = () => true): void {
     for (const [queue, { projects }] of this.#queues) {

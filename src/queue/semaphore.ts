@@ -10,7 +10,7 @@ export class Semaphore<Job extends Ordered> {
   readonly capacity: number;
   /** Jobs that hold a permit: they are queued or have a live attempt. */
   readonly holders = new Set<JobId>();
-  /** Permits of lost attempts that may still run. */
+  /** The number of permits held by lost attempts that may still be running. */
   leased = 0;
   readonly #waiting = new SortedRun<Job>();
 
@@ -18,6 +18,7 @@ export class Semaphore<Job extends Ordered> {
     this.capacity = capacity;
   }
 
+  /** The number of permits that are in use. */
   get inside(): number {
     return this.holders.size + this.leased;
   }
@@ -42,12 +43,12 @@ export class Semaphore<Job extends Ordered> {
     return this.#waiting.delete(orderKey(job));
   }
 
-  /** The next waiting job; null while no permit is free. */
+  /** Returns the next waiting job, or null if none waits or no permit is free. */
   next(): Job | null {
     return this.hasRoom ? (this.#waiting.first() ?? null) : null;
   }
 
-  /** The number of jobs that wait before this one. */
+  /** Returns the number of jobs that wait before this one. */
   ahead(job: Job): number {
     return this.#waiting.rank(orderKey(job));
   }

@@ -20,16 +20,17 @@ export interface Account {
 }
 
 /**
- * Those that share the cluster, as a tree. Below the root are the queues with settings, and `default` for all others.
- * Below each of them are its top-level projects, and below these the projects that have settings of their own. So
- * nobody gets more by inventing names. Accounts of one project in one queue are the leaves, which are not in `below`.
+ * A node in the tree of shares of the cluster. Below the root are the queues with settings, and `default` for all
+ * others. Below each of them are its top-level projects, and below these the projects that have settings of their own,
+ * so inventing names gains no larger share. The leaves are the accounts of one project in one queue, which are not in
+ * `below`.
  */
 export interface ShareAccount extends Account {
   readonly name: string;
-  /** Null: this is the root, the whole cluster. */
+  /** The parent, or null for the root, which is the whole cluster. */
   readonly above: ShareAccount | null;
   readonly below: Map<string, ShareAccount>;
-  /** The virtual time of those below it. */
+  /** The current virtual time among the children. */
   now: number;
 }
 
@@ -42,7 +43,7 @@ export function openShare(name: string, above: ShareAccount | null): ShareAccoun
   return { name, above, below: new Map(), use: NO_USE, served: above?.now ?? 0, now: 0, jobs: 0 };
 }
 
-/** The names on the way from the root to the share of a project in a queue. */
+/** Returns the names on the path from the root to the share of a project in a queue. */
 export function pathOfShare({ queues, projects }: SharingSettings, queue: string, project: string): readonly string[] {
   const path = [queues.has(queue) ? queue : DEFAULT_NAME];
   let end = project.indexOf('/');

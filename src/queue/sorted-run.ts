@@ -54,14 +54,14 @@ export class SortedRun<Value> {
     return this.#chunks[0]?.values[0];
   }
 
-  /** The first values, at most this many. */
+  /** Returns the first values, at most `count` of them. */
   head(count: number): readonly Value[] {
     const [first] = this.#chunks;
     if (first !== undefined && this.#size === first.values.length && this.#size <= count) return first.values;
     return this.values().take(count).toArray();
   }
 
-  /** The number of keys below `key`. */
+  /** Returns the number of keys below `key`. */
   rank(key: number): number {
     const at = this.#chunkOf(key);
     let rank = 0;
@@ -70,7 +70,7 @@ export class SortedRun<Value> {
     return chunk === undefined ? rank : rank + lowerBound(chunk.keys, key);
   }
 
-  /** The value at about this fraction of the way from first to last, accurate enough for sampling. */
+  /** Returns the value at about this fraction of the way from first to last, accurately enough for sampling. */
   sample(fraction: number): Value | undefined {
     const chunk = this.#chunks[Math.floor(fraction * this.#chunks.length)];
     if (chunk === undefined) return undefined;
@@ -98,7 +98,7 @@ export class SortedRun<Value> {
     return undefined;
   }
 
-  /** The first chunk whose last key is not below `key`. */
+  /** Returns the index of the first chunk whose last key is not below `key`. */
   #chunkOf(key: number): number {
     let low = 0;
     let high = this.#chunks.length;

@@ -12,12 +12,13 @@ import { dominantShare, isFull, NO_USE, type Use } from './use.ts';
 /** The queue and the project that a job belongs to. */
 export type Owner = Pick<JobPlan, 'queue' | 'project'>;
 
-/** What decides whose turn it is, the most important first. */
+/** The values that decide whose turn it is, the most important first. */
 export interface Rank {
-  /** Of the next job. */
+  /** The priority of the next job. */
   readonly priority: number;
   /** The dominant share of the live attempts, divided by the weight. */
   readonly share: number;
+  /** The virtual time: see `Account`. */
   readonly served: number;
   /** The order key of the next job. */
   readonly key: number;
@@ -28,20 +29,22 @@ export interface LaneTurn extends Rank {
   readonly lane: Lane;
   readonly above: ShareTurn;
   readonly use: Use;
-  /** Its next job. */
+  /** The lane's next job. */
   readonly head: NonNullable<ReturnType<Lane['first']>>;
 }
 
 /** The turn of all lanes that have a common share: see `ShareAccount`. */
 export interface ShareTurn extends Rank {
   readonly name: string;
-  /** Null: the whole cluster. */
+  /** The parent, or null for the whole cluster. */
   readonly above: ShareTurn | null;
   readonly weight: number;
   readonly use: Use;
-  /** Without projects that are at a limit of their queue. */
+  /** The children in fair-share order, without projects that are at a limit of their queue. */
   readonly below: Pick<IndexedHeap<LaneEntry | ShareEntry>, 'peek' | 'values'>;
-  /** All lanes below it are of the queue with its name, so the limits of that queue hold for it. */
+  /**
+   * Whether all lanes below the share belong to the queue with its name, so that the limits of that queue apply to it.
+   */
   readonly isOneQueue: boolean;
 }
 
@@ -57,7 +60,7 @@ interface ShareEntry extends HeapEntry, Mutable<ShareTurn> {
   readonly above: ShareEntry | null;
   readonly below: IndexedHeap<LaneEntry | ShareEntry>;
   readonly byName: Map<string, ShareEntry>;
-  /** The number of shares between it and the root, itself included. */
+  /** The depth of the share in the tree, which is 0 for the root. */
   readonly level: number;
   /** The number of lanes below it. */
   lanes: number;
@@ -85,7 +88,7 @@ export class TurnOrder {
   #root = openRoot();
   readonly #queues = new Map<string, QueueEntry>();
   #fronts = new FrontClasses();
-  /** Projects by queue. Null: the order is built from nothing when it is read. */
+  /** The projects with changes, by queue. Null means that the order is built from scratch when it is next read. */
   #changed: Map<string, Set<string>> | null = null;
   #changes = 0;
   /** The number of lanes in the order. */
@@ -93,7 +96,7 @@ export class TurnOrder {
   #capacity: QueueUse['capacity'] | null = null;
   /** Shares below which something has changed, by level. */
   #touched: Set<ShareEntry>[] = [];
-  /** How many lanes were compared again so far. */
+  /** The number of lane updates so far. */
   updates = 0;
 
   constructor(sources: Sources) {
@@ -106,7 +109,7 @@ export class TurnOrder {
     if (projects === undefined || projects.has(project)) return;
     projects.add(project);
     this.#changes += 1;
-    // With more changes than lanes, it is cheaper to build the order from nothing.
+    // With more changes than lanes, it is cheaper to build the order from scratch.
     if (this.#changes > Math.max(FEW_CHANGES, this.#size)) this.rebuild();
   }
 
@@ -121,13 +124,13 @@ export class TurnOrder {
     this.#touched = [];
   }
 
-  /** The whole cluster, with all that may start jobs in order below it. */
+  /** Returns the share of the whole cluster. Below it, in order, are all owners that may start jobs. */
   root(): ShareTurn {
     this.#update();
     return this.#root;
   }
 
-  /** The classes at the front of the lanes of these queues. */
+  /** Returns the classes at the front of the lanes of all open queues. */
   frontClasses(): Pick<FrontClasses, 'ofPriority'> {
     this.#update();
     return this.#fronts;
@@ -139,7 +142,7 @@ export class TurnOrder {
     return this.#queues.get(queue);
   }
 
-  /** The smallest share with queued jobs that the jobs of this project in this queue are a part of. */
+  /** Returns the innermost share with queued jobs that contains this project in this queue. */
   shareOf({ queue, project }: Owner): ShareTurn {
     this.#update();
     return this.#findShare(queue, project);
@@ -163,7 +166,7 @@ export class TurnOrder {
     for (const [name, projects] of this.#changed) this.#updateQueue(name, projects);
     this.#changed.clear();
     this.#changes = 0;
-    // From the lanes to the root: the rank of a share depends on what is below it.
+    // Shares are updated from the lanes to the root, because the rank of a share depends on what is below it.
     for (let level = this.#touched.length - 1; level > 0; level -= 1) {
       for (const share of this.#touched[level] ?? []) this.#updateShare(share);
     }
@@ -199,7 +202,7 @@ export class TurnOrder {
     const head = this.#queues.has(owner.queue) ? lane?.first() : null;
     if (lane === undefined || head === undefined || head === null) {
       if (known !== undefined) this.#removeLane(queue, known);
-      // What runs still counts for the shares.
+      // The lane is not in the order, but its live attempts still count for the shares above it.
       this.#touch(this.#findShare(owner.queue, project));
       return;
     }
@@ -305,10 +308,12 @@ function openRoot(): ShareEntry {
   };
 }
 
+/** Returns the dominant share of this use, or 0 if nothing runs. */
 export function shareOf(use: Use, capacity: QueueUse['capacity']): number {
   return use.running === 0 ? 0 : dominantShare(use, capacity);
 }
 
+/** Orders turns so that the one to serve next comes first. */
 export function compareTurns(a: Rank, b: Rank): number {
   return b.priority - a.priority || a.share - b.share || a.served - b.served || a.key - b.key;
 }

@@ -6,15 +6,15 @@ import { add, amountOf, type Resources, subtract, ZERO } from '../resources/reso
 export interface Use {
   readonly running: number;
   readonly taken: Resources;
-  /** What they count for beyond `taken`, because they request less than `countedCpuMilli` … */
+  /** The processors that the attempts count for beyond `taken`, because they request less than `countedCpuMilli`. */
   readonly extraCpuMilli: number;
-  /** … or less than `countedMemoryBytes`. */
+  /** The memory that the attempts count for beyond `taken`, because they request less than `countedMemoryBytes`. */
   readonly extraMemoryBytes: number;
 }
 
 export const NO_USE: Use = { running: 0, taken: ZERO, extraCpuMilli: 0, extraMemoryBytes: 0 };
 
-/** The use of one attempt. */
+/** Returns the use of one attempt. */
 export function useOfOne(demand: Resources): Use {
   return {
     running: 1,
@@ -57,9 +57,9 @@ export interface Capacity {
 }
 
 /**
- * The dominant share: the largest share in use of any resource (dominant resource fairness, Ghodsi et al. 2011). The
- * maximum number of attempts of the runners counts as a resource, so that jobs have a share even where no resources are
- * counted.
+ * Returns the dominant share: the largest share in use of any resource (dominant resource fairness, Ghodsi et al.
+ * 2011). The maximum number of attempts of the runners counts as a resource, so that jobs have a share even where no
+ * resources are counted.
  */
 export function dominantShare({ running, taken, extraCpuMilli }: Use, { runners, total }: Capacity): number {
   let share = Math.max(
@@ -84,12 +84,12 @@ export interface LimitInTheWay {
 }
 
 /**
- * How jobs count against limits. `roundedUp`: as at least `countedCpuMilli` and `countedMemoryBytes`, so that a limit
- * also holds for jobs that request little or nothing.
+ * How jobs count against limits. With `roundedUp`, each counts as at least `countedCpuMilli` and `countedMemoryBytes`,
+ * so that a limit also holds for jobs that request little or nothing.
  */
 export type Counting = 'requested' | 'roundedUp';
 
-/** The first limit that one more job would exceed; null: none. */
+/** Returns the first limit that one more job would exceed, or null. */
 export function limitInTheWay(
   { running, taken, extraCpuMilli, extraMemoryBytes }: Use,
   limits: QueueLimits,
@@ -101,7 +101,8 @@ export function limitInTheWay(
     if (most === null) return null;
     // A limit below the minimum still allows one job, unless it is 0.
     const least = counting === 'requested' ? 0 : Math.min(minimum, Math.max(most, 1));
-    // Larger jobs are not held by what was rounded up: a parent that requests nothing would block its own children.
+    // Rounded-up amounts do not hold back larger jobs. Otherwise a parent that requests nothing would block its own
+    // children.
     if (demand[limit] >= least) return passing(limit, demand[limit], taken[limit], most);
     return passing(limit, least, taken[limit] + extra, most);
   }
@@ -113,8 +114,9 @@ export function limitInTheWay(
 }
 
 /**
- * Jobs that request no processor always fit on a runner, so fair share never holds them back. This is the limit that keeps
- * what one project's jobs were rounded up by within the processors of the cluster; null: it is not in the way.
+ * Checks that the processors by which one project's jobs were rounded up stay within those of the cluster. Returns that
+ * limit if one more job would exceed it, and otherwise null. The limit is needed because jobs that request no processor
+ * always fit on a runner, so fair share never holds them back.
  */
 export function capacityInTheWay({ extraCpuMilli }: Use, { total }: Capacity, demand: Resources): LimitInTheWay | null {
   if (total.cpuMilli < LIMITS.countedCpuMilli) return null;
@@ -126,7 +128,10 @@ export function isFull({ running }: Use, limits: QueueLimits): boolean {
   return limits.running !== null && running >= limits.running;
 }
 
-/** A limit does not apply to a job that wants nothing of it, even if it was lowered below the current usage. */
+/**
+ * Returns the limit if the job would exceed it, and otherwise null. A limit does not apply to a job that wants nothing
+ * of it, even if it was lowered below the current usage.
+ */
 function passing(limit: keyof QueueLimits, wanted: number, used: number, most: number | null): LimitInTheWay | null {
   return most === null || wanted === 0 || used + wanted <= most ? null : { limit, wanted, used, most };
 }

@@ -20,8 +20,9 @@ export class DeadlockWatch {
   #since: ReadonlyMap<JobId, number> = new Map();
 
   /**
-   * Only jobs with `awaitedBy` are ended: a parent may end without waiting, and then its children run.
-   * @param nowMs of a monotonic clock
+   * Returns the commands for the next step in resolving deadlocks, which starts or ends jobs. Only jobs with
+   * `awaitedBy` are ended, because a parent may end without waiting, and then its children run.
+   * @param nowMs the time of a monotonic clock
    */
   review(state: ClusterState, nowMs: number): readonly Command[] {
     const declared = new Deadlocks(state, 'declared');
@@ -38,27 +39,33 @@ export class DeadlockWatch {
 }
 
 /**
- * A nested job may wait for a job that is not nested as deeply, because it depends on it or that job is queued with a
- * permit. That job then borrows as if it were deeper than all.
+ * Starts a queued job that blocks a stuck lender, or returns null if none can start. A nested job may wait for a job
+ * that is not nested as deeply, because it depends on that job or that job is queued with a permit. The blocker then
+ * borrows as if it were deeper than all others.
  */
 function startBlocker(state: ClusterState, deadlocks: Deadlocks): readonly Command[] | null {
   if (deadlocks.stuck.size === 0) return null;
   const loans = new Loans(state, { runners: state.allocationList, assigned: [], reserved: [] });
-  // Such jobs may wait for others of their kind in turn, and each adds to the load of a runner.
-  const startedSo = Map.groupBy(
+  // Jobs started in this way may in turn wait for others, and each adds to the load of a runner, so their number is
+  // limited for each top-level project.
+  const startedByTeam = Map.groupBy(
     lendersAmong(state, state.nested.lenders, Infinity).filter(({ current }) => current.borrowsAt === BELOW_ALL),
     ({ plan }) => plan.project.split('/')[0],
   );
   const queued = [...reach(deadlocks.stuck, blockersIn(deadlocks))].filter((job) => job.state === 'queued');
-  for (const job of [...new Map(queued.toReversed().map((one) => [one.plan, one])).values()].slice(0, MOST_JOBS)) {
-    if ((startedSo.get(job.plan.project.split('/')[0])?.length ?? 0) >= LIMITS.childDepth) continue;
+  const firstOfEachPlan = new Map(queued.toReversed().map((one) => [one.plan, one]));
+  for (const job of [...firstOfEachPlan.values()].slice(0, MOST_JOBS)) {
+    if ((startedByTeam.get(job.plan.project.split('/')[0])?.length ?? 0) >= LIMITS.childDepth) continue;
     const command = loans.take(job, BELOW_ALL);
     if (command !== null) return [command];
   }
   return null;
 }
 
-/** Ends what the youngest lender of one cycle waits for. Jobs that only wait behind a cycle are spared. */
+/**
+ * Ends the unstarted jobs that the youngest lender of one cycle waits for. Jobs that only wait behind a cycle are
+ * spared.
+ */
 function endNestedJobs(deadlocks: Deadlocks, isDue: (job: UnfinishedJob) => boolean): readonly Command[] | null {
   const first = deadlocks.stuck.values().find(isDue);
   if (first === undefined) return null;
@@ -85,7 +92,7 @@ function blockersIn(deadlocks: Deadlocks): Blockers {
   };
 }
 
-/** Jobs that all wait for each other and for no others, and that this job waits for. */
+/** Returns a set of jobs that this job waits for, which all wait for each other and for no others. */
 function cycleBehind(job: UnfinishedJob, blockersOf: Blockers): readonly UnfinishedJob[] {
   for (let start = job; ;) {
     const ahead = [...reach([start], blockersOf)];

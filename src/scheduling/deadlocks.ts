@@ -28,11 +28,11 @@ type Waits = 'declared' | 'presumed';
 export interface Obstacle {
   /** What the job needs, for example "the resource group deploy". */
   readonly needs: string;
-  /** The jobs that have it. */
+  /** The jobs that hold what is needed. */
   readonly by: readonly UnfinishedJob[];
 }
 
-/** Chains of dependencies are followed this far. Beyond it a job is taken to start some time. */
+/** Chains of dependencies are followed for this many steps. Beyond that, a job is assumed to start eventually. */
 const MOST_STEPS = 200;
 const NAMED_HOLDERS = 3;
 const RESOURCE_NAMES: Readonly<Record<string, string>> = {
@@ -71,7 +71,7 @@ export class Deadlocks {
     return this.#stuck;
   }
 
-  /** The nested jobs that a lender waits for. */
+  /** Yields the nested jobs that a lender waits for. */
   *awaitedBy({ id }: LiveJob): Generator<UnfinishedJob, undefined> {
     for (const nested of this.#state.nested.below(id)) {
       const job = this.#state.jobs.get(nested);
@@ -81,12 +81,12 @@ export class Deadlocks {
     return undefined;
   }
 
-  /** The jobs because of which a job makes no progress. */
+  /** Returns the jobs because of which a job makes no progress. */
   blockersOf(job: UnfinishedJob): readonly UnfinishedJob[] {
     return isLive(job) ? [...this.awaitedBy(job)] : (this.#obstacleOf(job, 0)?.by ?? []);
   }
 
-  /** Why a job cannot start; null: no deadlock keeps it from starting. */
+  /** Describes the deadlock that keeps a job from starting, or returns null if there is none. */
   describe(job: QueuedJob | WaitingJob): string | null {
     const obstacle = this.#stuck.size === 0 ? null : this.#obstacleOf(job, 0);
     if (obstacle === null) return null;
@@ -142,7 +142,10 @@ export class Deadlocks {
     return by.length < semaphore.capacity ? null : { needs: 'a place within the maxRunning of its group', by };
   }
 
-  /** What would keep a job from starting in an empty cluster too is no deadlock: an operator can change it. */
+  /**
+   * Returns the obstacle of a queued job, or null. Anything that would also keep the job from starting in an empty
+   * cluster is not a deadlock, because an operator can change it.
+   */
   #ofQueued(plan: JobPlan, depth: number): Obstacle | null {
     const state = this.#state;
     if (settingsOf(state, plan.queue).state !== 'open' || findLimit(state, plan, () => NO_USE) !== null) return null;
@@ -157,7 +160,10 @@ export class Deadlocks {
     return { needs, by: coveredBy(limit.covers) };
   }
 
-  /** Lost and draining runners count, because they may come back, and so do the machines that pools can add. */
+  /**
+   * Returns an obstacle if stuck lenders leave the job no room on any runner, and otherwise null. Lost and draining
+   * runners count, because they may come back, and so do the machines that pools can add.
+   */
   #onRunners(plan: JobPlan, depth: number): Obstacle | null {
     const by: LiveJob[] = [];
     const needs = new Set<string>();
@@ -187,7 +193,10 @@ export class Deadlocks {
   }
 }
 
-/** A job usually fits on its host, which saves a search of all runners for each lender. */
+/**
+ * Yields the hosts, then all other runners. A job usually fits on its host, which saves a search of all runners for
+ * each lender.
+ */
 function* hostsFirst(hosts: readonly Allocation[], all: Iterable<Allocation>): Generator<Allocation, undefined> {
   yield* new Set(hosts);
   for (const allocation of all) if (!hosts.includes(allocation)) yield allocation;

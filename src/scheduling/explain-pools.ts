@@ -24,18 +24,21 @@ export const POOL_OUTLOOKS = [
 /** What one pool does for a queued job. */
 export interface PoolOutlook {
   readonly name: string;
-  /** Why it requests no further machine for the job. `open`: nothing prevents that. */
+  /** Why the pool requests no further machine for the job, or `open` if nothing prevents that. */
   readonly outlook: (typeof POOL_OUTLOOKS)[number];
-  /** Why its machines are unsuitable. */
+  /** Why the pool's machines are unsuitable. */
   readonly reason?: string;
-  /** Its machines that have not joined yet, with the time and the engine's message of the oldest. */
+  /**
+   * The number of the pool's machines that have not joined yet, with the request time and the engine's message of the
+   * oldest.
+   */
   readonly starting?: { readonly machines: number; readonly since: Timestamp; readonly message?: string };
   readonly problem?: PoolProblem;
 }
 
 /**
- * Only the pools that serve the job's project.
- * @param queue `holds`: a pause or a limit keeps the job from starting anywhere
+ * Returns what each pool that serves the job's project does for the job.
+ * @param queue `holds` if a pause or a limit keeps the job from starting anywhere
  */
 export function explainPools(
   state: ClusterState,

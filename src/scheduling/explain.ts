@@ -36,7 +36,7 @@ import { isHeldByParents } from './parents.ts';
 
 /** Why a job is in its current state, as data. */
 export type Explanation = StateExplanation & {
-  /** Why it cannot start as long as jobs wait for their nested jobs. Absent: it can. */
+  /** Why the job cannot start as long as other jobs wait for their nested jobs. Absent if there is no such deadlock. */
   readonly deadlock?: string;
 };
 
@@ -58,18 +58,27 @@ type StateExplanation =
     }
   | {
       readonly state: 'queued';
-      /** Jobs that certainly come before it: those with a higher priority, and older ones of its queue and project. */
+      /**
+       * The number of jobs that certainly come first: those with a higher priority, and older ones of the same queue
+       * and project.
+       */
       readonly ahead: number;
       readonly runners: number;
-      /** Runners that could run it if they were idle, including lost and draining ones. 0: the job can never start. */
+      /**
+       * The number of runners that could run the job if they were idle, including lost and draining ones. With 0, no
+       * present runner can ever start it.
+       */
       readonly able: number;
-      /** Runners where it fits now. */
+      /** The number of runners where the job fits now. */
       readonly fitting: number;
       readonly reasons: readonly Reason[];
       readonly obstacles: readonly Obstacle[];
-      /** Workers that are excluded as such. Absent: none. Programs of 0.2.0 fail on kinds of reasons that they do not know. */
+      /**
+       * The numbers of workers that are excluded for reasons specific to workers, if there are any. These are not among
+       * `reasons`, because programs of 0.2.0 fail on kinds of reasons that they do not know.
+       */
       readonly workers?: { readonly otherProjects: number; readonly endingSoon: number; readonly precaution?: number };
-      /** Absent: no pool serves its project. */
+      /** What the pools do for the job. Absent if no pool serves its project. */
       readonly pools?: readonly PoolOutlook[];
       readonly turn: TurnOfJob;
       /**
@@ -101,9 +110,9 @@ export interface Preempted {
 type QueuedExplanation = Extract<Explanation, { readonly state: 'queued' }>;
 
 /**
- * Decides between jobs of the same priority: the queue with the smallest share for its weight comes first, and within
- * it the top-level project with the smallest share for its weight. A share is the dominant share (see `dominantShare`)
- * of the cluster that live attempts use. Queues without settings count as `default`.
+ * The values that decide between jobs of the same priority. The queue with the smallest share for its weight comes
+ * first, and within it the top-level project with the smallest share for its weight. A share is the dominant share (see
+ * `dominantShare`) of the cluster that live attempts use. Queues without settings count as `default`.
  */
 export interface TurnOfJob {
   readonly queue: string;
@@ -114,7 +123,10 @@ export interface TurnOfJob {
   readonly projectShare: number;
 }
 
-/** `runners`: how many runners are excluded for this reason. A runner may be counted for several reasons. */
+/**
+ * A reason why a job does not start, with the number of `runners` that it excludes. A runner may be counted for several
+ * reasons.
+ */
 export type Reason =
   /** `draining` includes paused ones. `executor`: hosted runners that run only jobs which ask for their executor. */
   | { readonly kind: 'lost' | 'draining' | 'executor' | 'attempts'; readonly runners: number }
@@ -129,7 +141,7 @@ export type Reason =
       /** Whether the limit is that of the queue, or that of each project in it. */
       readonly of: 'queue' | 'project';
       readonly name: string;
-      /** It is the limit of a project, for its jobs in all queues together. */
+      /** Set if the limit is that of a project for its jobs in all queues together. */
       readonly queues?: 'all';
       readonly runners: number;
     } & LimitInTheWay)
@@ -156,7 +168,7 @@ interface LowerPriority {
   readonly spared: Readonly<Record<Spared, number>>;
 }
 
-/** @returns null for a job that is final or unknown */
+/** Explains why a job is in its current state. Returns null for a job that is final or unknown. */
 export function explain(
   state: ClusterState,
   id: JobId,
@@ -290,7 +302,7 @@ function explainTurn(state: ClusterState, plan: JobPlan): TurnOfJob {
   };
 }
 
-/** Reasons that exclude every runner. */
+/** Returns the pause and the limits that keep a job from starting on any runner. */
 export function queueReasons(state: ClusterState, plan: JobPlan, runners: number): Reason[] {
   const { queue, project, demand } = plan;
   const settings = settingsOf(state, queue);
@@ -314,9 +326,9 @@ function isFull({ record, jobs }: Allocation): boolean {
 function countExcluded(
   kind: 'lost' | 'draining' | 'executor' | 'attempts',
   runners: readonly Allocation[],
-  keeps: (allocation: Allocation) => boolean,
+  isExcluded: (allocation: Allocation) => boolean,
 ): Reason {
-  return { kind, runners: runners.filter(keeps).length };
+  return { kind, runners: runners.filter(isExcluded).length };
 }
 
 function parentsReason(state: ClusterState, plan: JobPlan, ready: readonly Allocation[]): Reason {
@@ -362,7 +374,10 @@ function lowerPriority(state: ClusterState, plan: JobPlan): LowerPriority {
   return { preemptible, spared };
 }
 
-/** Answers from the counts per priority, without a scan of the attempts. */
+/**
+ * Whether an attempt is live that the job may outrank. The counts per priority answer that without a scan of the
+ * attempts.
+ */
 function runsLower({ use }: ClusterState, plan: JobPlan): boolean {
   for (const { livePriorities } of use.queues.values()) {
     for (const live of livePriorities.keys()) if (mayOutrank(plan, live)) return true;

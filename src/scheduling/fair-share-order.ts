@@ -12,8 +12,8 @@ import type { NearTurns } from './reservation.ts';
 import { type OpenedLane, type OpenedShare, SharesInRound } from './shares-in-round.ts';
 
 /**
- * After so many classes that one limit keeps waiting, no others are tried that it holds for: there may be many more, and
- * those of other owners come after them.
+ * Once one limit has held back this many classes, no further classes under that limit are tried. There may be many
+ * more, and the classes of other owners come after them.
  */
 const MOST_HELD = 256;
 
@@ -31,11 +31,13 @@ export interface Turn {
 }
 
 /**
- * Iterates over queued jobs in fair-share order: the highest priority first. Within a priority, the queue with the
- * smallest share for its weight; queues without settings count as one. Within it, the project with the smallest share
- * for its weight. With equal shares, the one that was served less so far, then the older submission. Within a
- * lane, `LaneOrder` decides. Jobs that are served count immediately, and jobs that would exceed a limit are skipped. The
- * queue must not change during the iteration.
+ * Iterates over queued jobs in fair-share order, which compares, in turn:
+ * 1. The priority, the highest first.
+ * 2. The share of the queue for its weight, the smallest first. Queues without settings count as one.
+ * 3. The share of the project for its weight, the smallest first.
+ * Of owners with equal shares, the one that was served less so far comes first, and then the one with the older
+ * submission. Within a lane, `LaneOrder` decides. Jobs that are served count immediately, and jobs that would exceed a
+ * limit are skipped. The queue must not change during the iteration.
  */
 export class FairShareOrder {
   readonly #shared: QueueState;
@@ -113,7 +115,9 @@ export class FairShareOrder {
     this.#moveOn(lane, order);
   }
 
-  /** The strategy to place a job out of order; null: a limit or a paused queue prevents it. */
+  /**
+   * Returns the strategy for placing a job out of order, or null if a limit or a paused queue prevents the placement.
+   */
   strategyFor(owner: Owner, { demand }: Pick<JobClass, 'demand'>): QueueSettings['strategy'] | null {
     const { state, strategy } = settingsOf(this.#shared, owner.queue);
     return state === 'open' && this.#limits.inTheWay(owner, demand) === null ? strategy : null;
@@ -124,7 +128,10 @@ export class FairShareOrder {
     this.#limits.count(owner, demand, withOneMore);
   }
 
-  /** @returns the share that the limit is for, if it has kept so many classes waiting that the others are not tried */
+  /**
+   * Counts a class that a limit holds back. Returns the share that the limit applies to once it has held back more than
+   * `MOST_HELD` classes, and otherwise null.
+   */
   #countHeld(lane: OpenedLane, { of, name }: Holder): OpenedShare | null {
     const key = `${of} ${name}`;
     const held = (this.#held.get(key) ?? 0) + 1;

@@ -7,13 +7,13 @@ import { schedule } from './place.ts';
 import type { Random } from './rank.ts';
 
 /**
- * The number of jobs that may wait for others to end at one runner: about as many as short jobs end within a few log
- * entries …
+ * The number of jobs that may wait for others to end at one runner. It is about the number of short jobs that end
+ * within a few log entries.
  */
 const AHEAD_TOGETHER = { some: 16, many: 32 } as const;
 /**
- * … but not more than this in one chain. If an attempt turns out to run for long, the jobs after it have to be handed
- * back.
+ * The maximum number of waiting jobs in one chain. If an attempt turns out to run for long, the jobs after it have to
+ * be handed back.
  */
 const AHEAD_EACH = { some: 6, many: 16 } as const;
 
@@ -29,9 +29,9 @@ export interface FollowOnOptions {
 }
 
 /**
- * The jobs to start in the resources that the ending jobs free on a runner. They are proposed together with the ends,
- * in queue order, and leave out resources that a waiting successor takes over. As with any placement, apply refuses an
- * assignment if the job or the resources were taken first; the leader's scheduler then handles the job.
+ * Returns the jobs to start in the resources that the ending jobs free on a runner. They are proposed together with the
+ * ends, in queue order, and leave out resources that a waiting successor takes over. As with any placement, `apply`
+ * refuses an assignment if the job or the resources were taken first; the leader's scheduler then handles the job.
  */
 export function followOn(
   state: ClusterState,
@@ -58,6 +58,7 @@ export function followOn(
   return depth === 0 ? chosen : appendToChains(state, room, chosen, { depth, places: ends.size });
 }
 
+/** Returns how many jobs may wait in each chain of a runner with this many chains. */
 function depthFor(rooms: number, ahead: 'many' | 'some'): number {
   return Math.min(AHEAD_EACH[ahead], Math.max(1, Math.ceil(AHEAD_TOGETHER[ahead] / Math.max(rooms, 1))));
 }
@@ -69,7 +70,7 @@ function times<Value>(count: number, value: Value): Value[] {
 /** Attempts that use the same resources one after another. */
 interface Chain {
   last: JobId;
-  /** The demand of the last one. */
+  /** The demand of the last attempt. */
   demand: Resources;
   /** The number of jobs after the first one. */
   waiting: number;
@@ -111,8 +112,8 @@ function freedResources(state: ClusterState, allocation: Allocation, ending: Rea
     }
     free = subtract(free, head.plan.demand);
     // Fetching inputs and caches may delay the start.
-    const isBringing = stays.some(({ spec }) => spec.inputs !== undefined || spec.caches !== undefined);
-    const isQuick = head.state === 'assigned' && last.cancel === null && !isBringing;
+    const fetchesFiles = stays.some(({ spec }) => spec.inputs !== undefined || spec.caches !== undefined);
+    const isQuick = head.state === 'assigned' && last.cancel === null && !fetchesFiles;
     chains.push({ last: last.id, demand: last.plan.demand, waiting: stays.length - 1, isQuick });
   }
   return { free, staying, chains, freed, plans };

@@ -7,13 +7,13 @@ import type { Random } from './rank.ts';
 
 type Assign = Extract<Command, { kind: 'assign' }>;
 
-/** With more classes of queued jobs than this, none of them is looked at before the order is. */
+/** Up to this many classes of queued jobs, a quick check first tests whether the runner accepts any of them. */
 const FEW_CLASSES = 10_000;
 
 /**
- * The assignments of the next jobs in fair-share order to a hosted runner that asks for one. Those after the first may
- * exceed its `maxJobs`: they are for runners of the same kind. As with any placement, apply refuses one if something has
- * changed.
+ * Returns assignments of the next jobs in fair-share order to a hosted runner that asks for a job. Those after the
+ * first may exceed its `maxJobs`, because they are for runners of the same kind. As with any placement, `apply` refuses
+ * an assignment if something has changed.
  */
 export function jobsForHosted(
   state: ClusterState,

@@ -8,7 +8,9 @@ import type { ClusterState } from '../state/index.ts';
 type Limited = Pick<ClusterState, 'cluster' | 'queues' | 'projects' | 'use' | 'projectUse'>;
 type Change = (use: Use, demand: JobPlan['demand']) => Use;
 
-/** What has a limit that keeps a job from starting. `lane`: its queue, for each project. */
+/**
+ * The owner of a limit that keeps a job from starting. `lane` stands for the limit that a queue sets for each project.
+ */
 export interface Holder {
   readonly of: 'queue' | 'lane' | 'project';
   readonly name: string;
@@ -38,7 +40,7 @@ export class LimitsInRound {
     }
   }
 
-  /** Finds what keeps such a job from starting now; null: no limit does. */
+  /** Returns the owner of the limit that keeps such a job from starting now, or null if no limit does. */
   inTheWay(owner: Owner, demand: JobPlan['demand']): Holder | null {
     return this.#find(owner, (limits, account, of) => this.#exceeds(of, this.#useOf(account), limits, demand));
   }
@@ -53,11 +55,12 @@ export class LimitsInRound {
     return this.#find(owner, (limits, account) => isFull(this.#useOf(account), limits)) !== null;
   }
 
-  /** The same for all jobs below a share. */
+  /** Whether no further job below a share may start, whatever its demand is. */
   isFullBelow({ name, above, isOneQueue }: ShareTurn): boolean {
     const { queues, projects, use, projectUse } = this.#state;
     const isQueue = above?.above === null;
-    const limits = isQueue ? (isOneQueue ? queues.get(name)?.limits : undefined) : projects.get(name)?.limits;
+    const queueLimits = isQueue && isOneQueue ? queues.get(name)?.limits : undefined;
+    const limits = isQueue ? queueLimits : projects.get(name)?.limits;
     const account = isQueue ? use.queues.get(name) : projectUse.accounts.get(name);
     return limits !== undefined && isFull(this.#useOf(account), limits);
   }

@@ -45,7 +45,7 @@ const MOST_LOANS = 128;
 const MAX_CHECKS = 200_000;
 /** Examining one of many runners costs as much as this many comparisons. */
 const RUNNER_CHECKS = 5;
-/** More than the processors of two runners differ by, in thousandths. */
+/** The cost between two ranks of runners. It exceeds any difference in their free processors, in thousandths. */
 const BETWEEN_RANKS = 2 ** 40;
 
 export interface LoanOptions {
@@ -68,7 +68,7 @@ function hasBorrowers(state: ClusterState): boolean {
   return state.nested.lenders.size > 0 && state.nested.pending.size > 0 && lends(state);
 }
 
-/** Assigns nested jobs for which a round found no room to what is lent: by priority, then share, then age. */
+/** Assigns nested jobs for which a round found no room to lent resources, in the order of priority, share and age. */
 export function lendProcessors(state: ClusterState, options: LoanOptions): Assign[] {
   if (!hasBorrowers(state)) return [];
   const loans = new Loans(state, options);
@@ -98,7 +98,10 @@ export function lendProcessors(state: ClusterState, options: LoanOptions): Assig
   return [...commands, ...loans.takeAtHosts(assigned).take(MOST_LOANS - commands.length)];
 }
 
-/** Lets nested jobs into groups whose permits lenders hold. Each group serves one depth in a call. */
+/**
+ * Admits nested jobs to groups whose permits are held by lenders. In one call, each group admits jobs of only one
+ * depth.
+ */
 export function lendPermits(state: ClusterState): LendPermit[] {
   if (!hasBorrowers(state)) return [];
   const commands: LendPermit[] = [];
@@ -128,14 +131,18 @@ export class Loans {
   /** The runners on which a job may find more room than an ordinary round offers it. */
   readonly #promising: readonly Allocation[];
   readonly #rooms = new Map<Allocation, Room>();
-  /** Including the jobs of this round, because `assign` does not check the precautions of a borrower. */
+  /**
+   * The neighbours at each runner, including the jobs of this round, because `assign` does not check the precautions of
+   * a borrower.
+   */
   readonly #neighbours = new Map<Allocation, Neighbours>();
   readonly #devices: DevicesInRound;
   readonly #placed: JobPlan[] = [];
-  /** By top-level project. */
+  /** The use of each top-level project that this round has changed. */
   readonly #uses = new Map<string, Use>();
   /** Where the next search among many runners begins. */
   #start = 0;
+  /** The work done so far, in comparisons. */
   checks = 0;
 
   constructor(state: ClusterState, { runners, assigned, reserved }: LoanOptions) {
@@ -156,19 +163,26 @@ export class Loans {
     }
   }
 
-  /** The share of the top-level project for its weight. What its jobs lend and what they borrow both count. */
+  /**
+   * Returns the share of the job's top-level project for its weight. What its jobs lend and what they borrow both
+   * count.
+   */
   shareOf(plan: JobPlan): number {
     const project = this.#teamOf(plan);
     const { weight } = projectSettingsOf(this.#state, project);
     return dominantShare(this.#useOf(project), this.#state.use.capacity) / weight;
   }
 
-  /** Equal jobs differ in their hosts, so one that fits nowhere says nothing about the nested jobs of other lenders. */
+  /**
+   * Places nested jobs on the workers of their lenders, where those run a limited number of jobs. Equal jobs differ in
+   * their hosts, so one that fits nowhere says nothing about the nested jobs of other lenders.
+   */
   *takeAtHosts(assigned: Set<JobId>): Generator<Assign, undefined> {
     for (const host of this.#promising.filter(({ record }) => record.worker?.jobsLeft !== undefined)) {
       const lenders = this.#lendersAt.get(host.record.id) ?? [];
       for (const id of lenders.values().flatMap((lender) => this.#state.nested.below(lender.id))) {
-        if ((this.checks += 1) >= MAX_CHECKS) return undefined;
+        this.checks += 1;
+        if (this.checks >= MAX_CHECKS) return undefined;
         const job = this.#state.jobs.get(id);
         if (job?.state !== 'queued' || assigned.has(id)) continue;
         const command = this.take(job, depthOf(job), [host]);
@@ -182,7 +196,7 @@ export class Loans {
     return undefined;
   }
 
-  /** Places a job with what jobs above this depth lend; null: that is not enough. */
+  /** Places a job on the resources that jobs above this depth lend. Returns null if those are not enough. */
   take(job: QueuedJob, depth: number, only?: readonly Allocation[]): Assign | null {
     const { plan } = job;
     if (settingsOf(this.#state, plan.queue).state !== 'open') return null;
@@ -202,8 +216,8 @@ export class Loans {
   }
 
   /**
-   * Prefers ready runners, then free processors, then the runner of an ancestor, then the least oversubscribed. Of many
-   * ready runners that can take the job, only a sample is compared.
+   * Chooses the runner for a borrower, or returns null. It prefers ready runners, then free processors, then the runner
+   * of an ancestor, then the least oversubscribed. If many ready runners can take the job, only a sample is compared.
    */
   #choose(runners: readonly Allocation[], job: QueuedJob, depth: number): Allocation | null {
     const { plan } = job;
@@ -232,7 +246,9 @@ export class Loans {
       const rank = (isDraining ? 4 : 0) + (room.free.cpuMilli >= plan.demand.cpuMilli ? 0 : 2) + (isOwn ? 0 : 1);
       const cost = rank * BETWEEN_RANKS - room.free.cpuMilli;
       if (best === null || cost < best.cost) best = { allocation, cost };
-      if (!isDraining && (ready += 1) >= COMPARE_ALL_UP_TO) break;
+      if (isDraining) continue;
+      ready += 1;
+      if (ready >= COMPARE_ALL_UP_TO) break;
     }
     return best?.allocation ?? null;
   }

@@ -6,23 +6,30 @@ export interface Measured {
   /** The number of running and runnable processes, averaged over the last minute. */
   readonly load1: number;
   readonly memoryFree: number;
-  /** Null: not reported. */
+  /** The number of the machine's processors, or null if it is not reported. */
   readonly processors: number | null;
 }
 
 /**
- * How much less free capacity a runner has than the state says, from 0. It is added to the cost of a placement there.
+ * Returns how much less free capacity a runner has than the state says, or 0. The result is added to the cost of a
+ * placement there.
  */
 export type LoadOf = (runner: NodeId) => number;
 
-/** Measurements are a minute old on average, so they influence the choice of a runner but do not exclude it … */
+/**
+ * The weight of measured load. Measurements are a minute old on average, so they influence the choice of a runner but
+ * do not exclude it.
+ */
 const WEIGHT = 0.5;
-/** … and small differences are ignored, so that idle machines get equal shares. */
+/**
+ * Measured load is rounded down to a multiple of this step, so that idle machines get equal shares despite small
+ * differences.
+ */
 const STEP = 0.25;
 
 /**
- * The share of a runner that is free by the state but busy by its measurements: it is used by other processes, or by
- * jobs that exceed their demand.
+ * Returns the weighted share of a runner that is free by the state but busy by its measurements. That share is used by
+ * other processes, or by jobs that exceed their demand.
  */
 export function loadBeyondJobs(measured: Measured | null, allocation: Allocation | undefined): number {
   if (measured === null || allocation === undefined) return 0;

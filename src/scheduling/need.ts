@@ -10,7 +10,7 @@ const PERIOD_MS = 60_000;
 
 /** What decides on which runners a job may start: its class, and its project and timeout if workers ask for them. */
 export interface Need extends Wanted {
-  /** Equal for equal needs within one period. It is the key of the class if nothing else matters. */
+  /** A key that is equal for equal needs within one period. It is the key of the class if nothing else matters. */
   readonly key: string;
   readonly timeoutMs: number | null;
   readonly now: Timestamp;
@@ -19,7 +19,10 @@ export interface Need extends Wanted {
 
 type Cluster = Pick<ClusterState, 'cluster' | 'runnerIndex'>;
 
-/** @param job what is left out of it is not compared with the workers */
+/**
+ * Returns the need of a job of this class.
+ * @param job the job's own fields; one that is left out is not compared with the workers
+ */
 export function needOf(
   { cluster, runnerIndex }: Cluster,
   { key, demand, constraints }: Wanted & { readonly key: string },
@@ -35,7 +38,10 @@ export function needOf(
   return { key: own, demand, constraints, timeoutMs, now, project, precaution };
 }
 
-/** The same need for a view that is kept: it holds for every runner that meets the need later in this period. */
+/**
+ * Returns the need for a view that is kept. The result matches every runner that meets the need at any time in this
+ * period.
+ */
 export function lasting(need: Need): Need {
   return { ...need, now: need.timeoutMs === null ? 0 : periodOf(need.now) };
 }

@@ -39,7 +39,9 @@ export const PLAIN_OBSTACLES = [
 export type Obstacle = { readonly runners: number } & (
   | { readonly kind: (typeof PLAIN_OBSTACLES)[number] }
   | { readonly kind: 'constraint'; readonly constraint: string }
-  /** `most`: the largest total (`size`) or free amount (`room`) among these runners. */
+  /**
+   * The runners have too little of a resource. `most` is the largest total (`size`) or free amount (`room`) among them.
+   */
   | {
       readonly kind: 'size' | 'room';
       readonly resource: string;
@@ -56,9 +58,10 @@ interface Check {
 }
 
 /**
- * Counts each runner once, for its most lasting obstacle: it does not matter that a runner is full if it could not run
- * the job anyway. Workers of other projects come first, so the result has nothing else about them.
- * @param runners with the room that this job may use as `free`
+ * Returns what keeps the runners from starting a job. Each runner counts once, for its most lasting obstacle: it does
+ * not matter that a runner is full if it could not run the job anyway. Workers of other projects are excluded first, so
+ * the result reveals nothing else about them.
+ * @param runners the runners, whose `free` is the room that this job may use
  */
 export function findObstacles(
   state: Pick<ClusterState, 'jobs'>,
@@ -100,7 +103,10 @@ export function findObstacles(
   return obstacles;
 }
 
-/** If one check excludes all runners, it becomes the only obstacle of its stage. */
+/**
+ * Orders checks by the number of runners that they exclude, so that one which excludes all becomes the only obstacle of
+ * its stage.
+ */
 function widestFirst(checks: readonly Check[], runners: readonly Allocation[]): readonly Check[] {
   return checks
     .map((one) => ({ ...one, count: runners.filter(one.excludes).length }))
@@ -112,7 +118,10 @@ function check(kind: (typeof PLAIN_OBSTACLES)[number], excludes: Check['excludes
   return { excludes, obstacleOf: ({ length }) => ({ kind, runners: length }) };
 }
 
-/** A constraint that selects among the devices of a runner is left to `deviceChecks`, whose obstacle names them. */
+/**
+ * Returns a check for each constraint. One that selects among the devices of a runner is left to `deviceChecks`, whose
+ * obstacle names them.
+ */
 function constraintChecks(plan: JobPlan): readonly Check[] {
   return plan.constraints.map((one) =>
     constraintCheck(formatConstraint(one), ({ record }) => {
@@ -126,7 +135,10 @@ function constraintCheck(constraint: string, excludes: Check['excludes']): Check
   return { excludes, obstacleOf: ({ length }) => ({ kind: 'constraint', constraint, runners: length }) };
 }
 
-/** @param count the devices of a kind that a runner has for the job */
+/**
+ * Returns a check for each kind of device that the job may need.
+ * @param count returns the number of devices of a kind that a runner has for the job
+ */
 function deviceChecks(
   kind: 'size' | 'room',
   plan: JobPlan,

@@ -27,7 +27,10 @@ export interface RunnerOffer extends Offer {
  */
 export interface Search {
   readonly need: Need;
-  /** Null while random probes still succeed. Runners that turn out to have no room are removed. */
+  /**
+   * The runners that may have room, or null while random probes still succeed. Runners that turn out to have none are
+   * removed.
+   */
   candidates: Allocation[] | null;
 }
 
@@ -42,7 +45,10 @@ export interface OffersOptions {
 
 type Strategy = QueueSettings['strategy'];
 
-/** @param free the resources that the job may use there */
+/**
+ * Returns the offer of a runner.
+ * @param free the resources that the job may use there
+ */
 export function offerOf(allocation: Allocation, free: Resources, loadOf: LoadOf): RunnerOffer {
   const { record, jobs } = allocation;
   return { allocation, total: record.total, free, attempts: jobs.size, load: loadOf(record.id) };
@@ -52,14 +58,18 @@ export function placementAt({ record }: Allocation): Placement {
   return { runner: record.id, incarnation: record.incarnation };
 }
 
-/** More than the cost of any runner that exists anyway. */
+/** The base cost of a pool's machine, which exceeds the cost of any other runner. */
 const POOL_MACHINE_COST = 16;
-/** Orders equal machines in the same way each time, by less than their files do. */
+/**
+ * The weight of a machine's tie-breaker. It orders equal machines in the same way each time, and counts less than their
+ * files do.
+ */
 const TIE_BREAKER_COST = 1e-20;
 
 /**
- * The cost of placing a job; lower is better. The machines of pools come last and are packed, whatever the strategy is:
- * spreading would give each of them a job now and then, so that none would be idle for long enough to be removed.
+ * Returns a function that gives the cost of placing a job on a runner; lower is better. The machines of pools come last
+ * and are packed, whatever the strategy is. Spreading would give each of them a job now and then, so that none would be
+ * idle for long enough to be removed.
  */
 export function costOf(demand: Resources, strategy: Strategy, warm: ReadonlyMap<NodeId, Warmth>) {
   return (offer: RunnerOffer): number => {
@@ -83,7 +93,7 @@ export function withWarm(
   return [...drawn, ...known.filter((one) => runnerIndex.has(one) && !drawn.includes(one) && canTake(one))];
 }
 
-/** After this many searches in a call whose probes all failed, the cluster is taken to be full. */
+/** After this many searches in a call whose probes all failed, the cluster is assumed to be full. */
 const FAILED_PROBINGS = 4;
 const NOT_WARM: ReadonlyMap<NodeId, Warmth> = new Map();
 
@@ -92,7 +102,7 @@ export class Offers implements Effort {
   readonly #state: Runners;
   readonly #options: OffersOptions;
   readonly #allocations: readonly Allocation[];
-  /** Created on first use. */
+  /** The offer of each runner, created on first use. */
   readonly #offers = new Map<Allocation, RunnerOffer>();
   /** Claims of jobs that are not placed yet. */
   readonly #claims = new Map<Allocation, QueuedJob[]>();
@@ -126,7 +136,7 @@ export class Offers implements Effort {
     return this.#draw(search).length > 0;
   }
 
-  /** Allocates resources for a job with this need; null: it fits nowhere. */
+  /** Allocates resources for a job with this need. Returns null if the job fits nowhere. */
   take(search: Search, { spec }: QueuedJob, strategy: Strategy): Placement | null {
     const { need } = search;
     const drawn = this.#draw(search);
@@ -138,7 +148,7 @@ export class Offers implements Effort {
     return best === null ? null : this.#place(best, need);
   }
 
-  /** Allocates resources that are claimed only by jobs that come after this one; null: there are none. */
+  /** Allocates resources that are claimed only by jobs that come after this one. Returns null if there are none. */
   takeClaimed(job: QueuedJob): Placement | null {
     for (const allocation of this.#claims.keys()) {
       if (this.#fitsAmongClaims(allocation, job)) return this.#place(this.#offer(allocation), job.plan);
@@ -155,7 +165,7 @@ export class Offers implements Effort {
     return [...this.#claims.values()].flat().toSorted(compareClaims);
   }
 
-  /** Allocates the resources that the job claims; null: it has no claim, or they are not free yet. */
+  /** Allocates the resources that the job claims. Returns null if it has no claim, or if they are not free yet. */
   takeOwn(job: QueuedJob): Placement | null {
     const allocation = this.#claimOf(job);
     if (allocation === null || !this.#fitsAmongClaims(allocation, job)) return null;
@@ -172,7 +182,7 @@ export class Offers implements Effort {
     offer.free = add(offer.free, job.plan.demand);
   }
 
-  /** The resources that are free for this job after the decisions so far. */
+  /** Returns the resources that are free for this job after the decisions so far. */
   roomFor(allocation: Allocation, job: QueuedJob): Resources {
     return roomAfterClaims(this.#freeAt(allocation), this.#claims.get(allocation) ?? [], job);
   }
@@ -193,7 +203,7 @@ export class Offers implements Effort {
     return [...this.#kept.keys()];
   }
 
-  /** The runner where the job has a claim. */
+  /** Returns the runner where the job has a claim, or null. */
   #claimOf(job: QueuedJob): Allocation | null {
     if (job.claim === undefined) return null;
     const allocation = this.#options.only ?? this.#state.allocations.get(job.claim.runner);
@@ -283,7 +293,10 @@ export class Offers implements Effort {
   }
 }
 
-/** A hosted runner stands for all of its kind, so its own limit does not count. */
+/**
+ * Returns the attempt limit for placements. A hosted runner stands for all of its kind, so its own limit does not
+ * count.
+ */
 function attemptLimitOf({ record }: Allocation): number {
   return record.hosted === undefined ? attemptLimit(record) : LIMITS.runnerAttempts;
 }

@@ -19,13 +19,16 @@ import { type QueueState, type Turn, FairShareOrder } from './fair-share-order.t
 
 /** The maximum number of comparisons of a job class with a runner in one call, about ten milliseconds. */
 const MAX_CHECKS = 2_000_000;
-/** The same for a call about the runner of one member. The leader considers what it leaves out. */
+/**
+ * The maximum number of comparisons in a call about the runner of one member. The leader considers what that call
+ * leaves out.
+ */
 const MAX_CHECKS_ALONE = 50_000;
 /** Looking at a class costs as much as this many comparisons. */
 const CLASS_CHECKS = 100;
 /** The cost of looking at one of many runners, which is seldom in the processor's cache. */
 const LOOK_CHECKS = 20;
-/** How many jobs beside one whose timeout is too long for the free workers are tried in its place. */
+/** The number of other jobs that are tried in place of one whose timeout is too long for the free workers. */
 const SHORTER_JOBS = 256;
 /** When not all classes could be considered in order, this many random ones are tried as well. */
 const SAMPLED_CLASSES = 8;
@@ -46,7 +49,7 @@ export interface ScheduleOptions {
   /** The maximum number of assignments. */
   readonly limit: number;
   readonly random: Random;
-  /** By how much machines are busier than the state says; left out: not at all. */
+  /** By how much machines are busier than the state says. By default, they are not. */
   readonly load?: LoadOf;
   /** Jobs that end in the same log entry. Their resources no longer count for their queues and projects. */
   readonly ending?: readonly JobPlan[];
@@ -60,7 +63,10 @@ interface Round {
   readonly options: ScheduleOptions;
   readonly order: FairShareOrder;
   readonly offers: Offers;
-  /** By the key of the need, which lanes share: if its jobs fit nowhere for one lane, they fit nowhere for another. */
+  /**
+   * The searches by the key of their need. Lanes share them: if a need fits nowhere for one lane, it fits nowhere for
+   * another.
+   */
   readonly searches: Map<string, Search>;
   /** Classes that were considered. */
   readonly seen: Set<JobClass>;
@@ -76,10 +82,10 @@ interface Round {
 }
 
 /**
- * One round of the leader: assigns the queued jobs that fit. Nested jobs that find no room borrow it, and only then are
- * attempts preempted for the rest.
- * @returns `rest`: `now` if another round would find more as soon as these commands are applied, without any other
- *   event; `soon` if it might, because not all jobs were considered
+ * Runs one round of the leader, which assigns the queued jobs that fit. Nested jobs that find no room borrow it, and
+ * only then are attempts preempted for the rest.
+ * @returns the commands, and in `rest` when to run the next round: `now` if it would find more as soon as these
+ *   commands are applied, without any other event; `soon` if it might, because not all jobs were considered
  */
 export function scheduleRound(
   state: ClusterState,
@@ -97,7 +103,7 @@ export function scheduleRound(
   return { commands, rest: order.isCutShort ? 'soon' : 'later' };
 }
 
-/** The assignments of a round, without loans and preemption. */
+/** Returns the assignments of a round, without loans and preemption. */
 export function schedule(state: Schedulable, options: ScheduleOptions): Assign[] {
   return state.queue.size === 0 ? [] : placeQueued(state, options).commands;
 }
@@ -136,7 +142,7 @@ function beginRound(state: Schedulable, options: ScheduleOptions): Round {
   };
 }
 
-/** @returns null when the round is over */
+/** Returns the next job to consider, or null when the round is over. */
 function nextTurn(round: Round): Turn | null {
   if (round.commands.length >= round.options.limit || isFutile(round)) return null;
   if (exceedsChecks(round)) {
@@ -216,7 +222,7 @@ function reserveRunners(round: Round, { job }: Turn): void {
   } else for (const demand of demandsKeeping(only, state, near, priority)) round.offers.keep(only, demand);
 }
 
-/** The exceptions to the fair-share order. */
+/** Places the jobs that are exceptions to the fair-share order. */
 function placeOutOfTurn(round: Round): void {
   for (const turn of round.misfits.slice(0, MOST_UNPLACED)) placeShorter(round, turn);
   if (round.order.isCutShort) placeSamples(round);
@@ -282,10 +288,10 @@ function placeClaimants({ options, offers, order, commands }: Round): void {
 }
 
 /**
- * The fast path of the node that accepts a submission: chooses a runner for a new job, as far as this node's state is
- * current.
+ * Chooses a runner for a new job, as far as this node's state is current. This is the fast path of the node that
+ * accepts a submission.
  * @param load by how much machines are busier than the state says
- * @param files of the job: runners that have them are preferred
+ * @param files the files of the job; runners that have them are preferred
  * @returns null when queued jobs come first or no runner has room: the job is then queued
  */
 export function placeOne(
@@ -310,7 +316,7 @@ export function placeOne(
   return best === null ? null : placementAt(best.allocation);
 }
 
-/** All runners with room if there are few runners; two random ones if there are many. */
+/** Returns all runners with room if there are few runners, and usually two random ones if there are many. */
 function findCandidates(
   state: ClusterState,
   plan: JobPlan,

@@ -29,7 +29,7 @@ import { LimitsInRound } from './limits-in-round.ts';
 import { lendProcessors } from './loans.ts';
 import { PoolHistory } from './pool-history.ts';
 
-/** The timeouts of this many jobs of a class are read. The later jobs are taken to be like the last of them. */
+/** The timeouts of this many jobs of a class are read. Later jobs are assumed to be like the last of them. */
 const TIMED_JOBS = 256;
 /** A machine must outlast a job by this much when it joins, because the job is not placed in the same instant. */
 const PLACING_MS = 1000;
@@ -43,16 +43,20 @@ type Room = RunnerRoom & { readonly jobs: number };
 
 /** Queued jobs of one lane, class, timeout and depth. Depths differ in what they may borrow of a limit. */
 interface QueuedGroup {
-  /** It may be of another depth, if no job of this one was among those that were read. */
+  /**
+   * The job that represents the group. It may be of another depth, if no job of this depth was among those that were
+   * read.
+   */
   readonly first: QueuedJob;
   readonly depth: number;
   size: number;
 }
 
 /**
- * The input of `decide`. Its cost depends on the machines and on the classes of queued jobs, not on their number.
- * @param history a manager passes the same one in each round, and this call updates it. Without one, no
- *   duration is known, and nothing about machines that have ended.
+ * Builds the input of `decide`. The cost depends on the machines and on the classes of queued jobs, not on the number
+ * of jobs.
+ * @param history a manager passes the same one in each round, and this call updates it. Without one, no duration is
+ *   known, and nothing about machines that have ended.
  */
 export function buildPoolInput(state: ClusterState, now: Timestamp, history = new PoolHistory()): PoolInput {
   history.observe(state, now);
@@ -70,11 +74,8 @@ export function buildPoolInput(state: ClusterState, now: Timestamp, history = ne
   const usable = [...runners, ...machines.flatMap(({ runner }) => (runner?.condition === 'usable' ? [runner] : []))];
   const waiting = new Map<string, WaitingClass>();
   const sampled = timeoutsMatter(state) ? TIMED_JOBS : 1;
-  for (const group of queuedGroups(
-    state,
-    sampled,
-    borrowers.map(({ job }) => job),
-  )) {
+  const borrowingJobs = borrowers.map(({ job }) => job);
+  for (const group of queuedGroups(state, sampled, borrowingJobs)) {
     const { plan, queuedAt } = group.first;
     const { suitable, mismatches } = choosePools(state, history, plan);
     const runsOn = (id: string): boolean => {
@@ -107,7 +108,9 @@ export function buildPoolInput(state: ClusterState, now: Timestamp, history = ne
   return { now, pools, machines, runners, waiting: [...waiting.values()], edits: history.edits };
 }
 
-/** The key of a queued job in `Decision.waiting`. It may be missing there for a job far back in its class. */
+/**
+ * Returns the key of a queued job in `Decision.waiting`. The key may be missing there for a job far back in its class.
+ */
 export function waitingClassKey(state: ClusterState, plan: JobPlan): string {
   return `${plan.queue}\n${plan.project}\n${timeoutsMatter(state) ? plan.timeoutMs : ''}\n${classKey(plan)}`;
 }
@@ -143,14 +146,15 @@ function toMachineInput(
   const idleSince = machine.lastEndedAt ?? machine.joinedAt ?? now;
   const isOwnDrain = record.state === 'draining' && record.worker?.drainedByPool === true;
   const isUsable = takesJobs(isOwnDrain ? { ...record, state: 'ready' } : record);
-  const condition = record.worker?.jobsLeft === 0 ? 'usedUp' : isUsable ? 'usable' : 'unusable';
+  const usability = isUsable ? 'usable' : 'unusable';
+  const condition = record.worker?.jobsLeft === 0 ? 'usedUp' : usability;
   const runner = { ...roomAt(allocation), idleSince, condition } as const;
   if (machine.revision === state.pools.get(machine.pool)?.revision) return { ...machine, runner };
   const busySince = Math.min(...liveJobsOn(state, record.id).map(({ current }) => current.assignedAt));
   return { ...machine, runner: { ...runner, busySince } };
 }
 
-/** Counts as many of these equal jobs as their limits allow. @returns their number */
+/** Counts as many of these equal jobs against `limits` as the limits allow, and returns their number. */
 function admit(state: ClusterState, limits: LimitsInRound, { first, depth, size }: QueuedGroup): number {
   const { plan } = first;
   const { demand } = plan;
@@ -169,6 +173,7 @@ function admit(state: ClusterState, limits: LimitsInRound, { first, depth, size 
   const loans = lenders.map((lender) => ({ owner: lender.plan, lent: { ...lender.plan.demand, memoryBytes: 0 } }));
   for (const { owner, lent } of loans) limits.count(owner, lent, withOneLess);
   let admitted = 0;
+  // A binary search finds the number without counting each job.
   for (let step = 2 ** Math.floor(Math.log2(size)); step >= 1; step /= 2) {
     if (admitted + step > size) continue;
     count(step - 1);
@@ -198,8 +203,8 @@ function choosePools(
 }
 
 /**
- * Why a new machine like this one would not take the job; null: it would. Other projects can read the text, so it
- * describes only the machine.
+ * Returns why a new machine like this one would not take the job, or null if it would. Other projects can read the
+ * text, so it describes only the machine.
  */
 function whyUnlike({ total, labels, worker, registeredAt }: RunnerRecord, plan: JobPlan): string | null {
   if (!servesProject({ worker }, plan.project)) return 'their token is not for all projects of the pool';
@@ -220,7 +225,7 @@ function whyUnlike({ total, labels, worker, registeredAt }: RunnerRecord, plan: 
 }
 
 /**
- * The queued jobs in the order in which they get what their limits allow.
+ * Returns the groups of queued jobs, in the order in which they get what their limits allow.
  * @param sampled how many jobs of a class are read for their timeouts. The later ones count as the last of them.
  * @param without nested jobs to leave out
  */

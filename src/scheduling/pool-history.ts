@@ -9,8 +9,9 @@ import { type Allocation, type ClusterState, isLive, type RunnerRecord } from '.
 
 /** The number of classes whose durations are kept. */
 const PACED_CLASSES = 1024;
-/** A duration is known after this many jobs, and each later job has this share in it. */
+/** A duration counts as known after this many jobs. */
 const LEAST_SAMPLES = 5;
+/** The minimum weight of the newest job in the mean duration. */
 const NEWEST_WEIGHT = 0.1;
 /** How long the offers of ended machines count. Their image may be repaired without a change of the pool's settings. */
 const OFFERS_KEPT_MS = 3_600_000;
@@ -40,11 +41,12 @@ export class PoolHistory {
     this.#observeJobs(state, joined, now);
   }
 
-  /** The runners of the pool's machines with its present settings, or the last ones that it had. */
+  /** Returns the runners of the pool's machines with its present settings, or the last such runners that it had. */
   offersOf(pool: string): readonly RunnerRecord[] {
     return this.#offers.get(pool)?.runners ?? [];
   }
 
+  /** Returns the usual duration of such jobs and the number that are running, or undefined if too few have ended. */
   paceOf(plan: JobPlan): WaitingClass['pace'] {
     const key = paceKey(plan);
     const known = this.#durations.get(key);

@@ -11,8 +11,9 @@ import { queueReasons } from './explain.ts';
 export type Load = { jobs: number } & { -readonly [Name in 'cpuMilli' | 'memoryBytes' | 'gpu']: Resources[Name] };
 
 /**
- * The demand for each pool, also for those whose workers others start. A queued job counts for every pool that could
- * take it, unless a pause or a limit holds it back. The cost depends on the classes of queued jobs, not on their number.
+ * Returns the demand for each pool, including pools whose workers the cluster does not start. A queued job counts for
+ * every pool that could take it, unless a pause or a limit holds it back. The cost depends on the classes of queued
+ * jobs, not on the number of jobs.
  */
 export function loadOfPools(state: ClusterState): ReadonlyMap<string, Readonly<Record<'queued' | 'running', Load>>> {
   const loads = new Map<string, Record<'queued' | 'running', Load>>();
@@ -49,7 +50,10 @@ function* queuedClasses(state: ClusterState): Generator<{ readonly plan: JobPlan
   }
 }
 
-/** The sizes and other labels of such workers are unknown while there is none, so they never count. */
+/**
+ * Whether workers of an unmanaged pool may take the job. Their sizes and other labels are unknown while there is no
+ * worker, so only the project and the pool's name are compared.
+ */
 function mayTake({ pool, projects }: WorkerTerms, { project, constraints }: JobPlan): boolean {
   if (projects !== undefined && !isAmong(projects, project)) return false;
   return constraints.every((one) => one.label !== POOL_LABEL || matches(one, { [POOL_LABEL]: pool }));

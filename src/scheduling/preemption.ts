@@ -22,8 +22,9 @@ import {
 
 type Preempt = Extract<Command, { kind: 'preempt' }>;
 
-/** The maximum number of classes that did not fit which one call considers, and of jobs that it preempts others for. */
+/** The maximum number of unplaced classes that one call considers. */
 export const MOST_UNPLACED = 16;
+/** The maximum number of jobs for which one call preempts others. */
 const MOST_PREEMPTIONS = 16;
 /**
  * The maximum number of runners and live attempts that one call examines, from a random start: a few milliseconds. It
@@ -40,7 +41,7 @@ type Preemptable = QueueState &
 export interface Outlook {
   readonly offers: Offers;
   readonly order: FairShareOrder;
-  /** In fair-share order. */
+  /** The first jobs that did not fit, in fair-share order. */
   readonly unplaced: readonly Turn[];
   /** The jobs that the round has assigned. They are still queued in the state. */
   readonly assigned: readonly { readonly job: JobId }[];
@@ -52,7 +53,7 @@ interface VictimSearch extends Pick<Outlook, 'offers' | 'random'> {
   readonly stopping: ReadonlySet<LiveJob>;
   /** The lowest priority that a victim can have. */
   readonly lowest: number;
-  /** How many more runners and attempts it may examine. */
+  /** How many more runners and attempts the search may examine. */
   left: number;
 }
 
@@ -86,8 +87,8 @@ export function preempt(state: Preemptable, { offers, order, unplaced, assigned,
 }
 
 /**
- * The lowest priority of any live attempt in a queue that allows preemption; infinite if there is none. Most calls end
- * here.
+ * Returns the lowest priority of any live attempt in a queue that allows preemption, or Infinity if there is none. Most
+ * calls of `preempt` do no more than this.
  */
 export function lowestPriority({ queues, use }: QueueState): number {
   let lowest = Infinity;
@@ -99,8 +100,8 @@ export function lowestPriority({ queues, use }: QueueState): number {
 }
 
 /**
- * The runner where preemption does the least harm, of a sample if there are many with victims of the lowest priority.
- * Null: there is none, or resources are about to be freed anyway.
+ * Returns the runner where preemption does the least harm. If many runners have victims of the lowest priority, only a
+ * sample is compared. Returns null if there is no such runner, or if resources are about to be freed anyway.
  */
 function chooseRunner(state: Preemptable, job: QueuedJob, search: VictimSearch): Choice | null {
   const { offers, stopping, lowest } = search;
@@ -151,7 +152,10 @@ function completeVictims(
   return more === null || holders.length + more.length > MAX_VICTIMS ? null : [...holders, ...more];
 }
 
-/** The runners on which attempts are being stopped. Empty if there are so few runners that all are examined anyway. */
+/**
+ * Returns the runners on which attempts are being stopped, or none if there are so few runners that all are examined
+ * anyway.
+ */
 function whereStopping(state: Preemptable, chosen: ReadonlySet<LiveJob>): ReadonlySet<Allocation> {
   if (state.allocationList.length <= COMPARE_ALL_UP_TO) return new Set();
   const earlier = state.stopping.values().take(MOST_LOOKED_AT);

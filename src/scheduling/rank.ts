@@ -3,7 +3,7 @@ import type { QueueSettings } from '../jobs/queue-settings.ts';
 import type { Warmth } from '../matching/warm-runners.ts';
 import { amountOf, type Resources } from '../resources/resources.ts';
 
-/** Uniform in [0, 1). */
+/** Returns a uniformly distributed number in [0, 1). */
 export type Random = () => number;
 
 /** The resources of a runner, as the scheduler offers them to jobs. */
@@ -14,20 +14,22 @@ export interface Offer {
 }
 
 /**
- * Up to this number all candidates are compared. With more, two random ones are: the load is nearly as even, at a
- * constant cost.
+ * Up to this number of candidates, all are compared. With more, two random ones are compared: the load is nearly as
+ * even, at a constant cost.
  */
 export const COMPARE_ALL_UP_TO = 32;
 /** How many random runners are probed for two with room, before an index is asked. */
 const PROBES = 16;
 /** When spreading, a runner counts as this much less used for each large image, tree or cache of a job that it has. */
 const LARGE_SAVING = 0.25;
-/** Without a limit, jobs with several caches would fill one runner while the others are idle. */
+/**
+ * The maximum saving for files. Without it, jobs with several caches would fill one runner while the others are idle.
+ */
 const SAVING_MAX = 0.5;
-/** It decides only between runners that are equally used. */
+/** The saving for any image, tree or cache. It is so small that it decides only between equally used runners. */
 const TIE_SAVING = 1e-9;
 
-/** Up to two random runners that can take a job. */
+/** Returns up to two random runners that can take a job. */
 export function probe<Runner>(
   runners: readonly Runner[],
   canTake: (runner: Runner) => boolean,
@@ -41,7 +43,10 @@ export function probe<Runner>(
   return found;
 }
 
-/** By how much the cost of a runner is lower because it has files of the job. Packing comes before files. */
+/**
+ * Returns by how much the cost of a runner is lower because it has files of the job. With the strategy `pack`, files
+ * only break ties.
+ */
 export function savingOf(warmth: Warmth | undefined, strategy: QueueSettings['strategy']): number {
   if (warmth === undefined) return 0;
   const saving = strategy === 'spread' ? Math.min(warmth.large * LARGE_SAVING, SAVING_MAX) : 0;
@@ -49,8 +54,8 @@ export function savingOf(warmth: Warmth | undefined, strategy: QueueSettings['st
 }
 
 /**
- * The share of the scarcest resource that is in use once the job is placed. Spreading minimizes it, packing maximizes
- * it.
+ * Returns the share of the scarcest resource that is in use once the job is placed. Spreading minimizes it, and packing
+ * maximizes it.
  */
 function takenShare({ total, free }: Offer, demand: Resources): number {
   let share = Math.max(
@@ -66,7 +71,7 @@ function takenShare({ total, free }: Offer, demand: Resources): number {
   return share;
 }
 
-/** The cost of a placement: runners that the strategy prefers cost less. */
+/** Returns the cost of a placement. Runners that the strategy prefers cost less. */
 export function costAt(offer: Offer, demand: Resources, strategy: QueueSettings['strategy']): number {
   const share = takenShare(offer, demand);
   switch (strategy) {
@@ -79,7 +84,10 @@ export function costAt(offer: Offer, demand: Resources, strategy: QueueSettings[
   }
 }
 
-/** The candidate with the lowest cost, then with the fewest attempts, then a random one. */
+/**
+ * Returns the candidate with the lowest cost, or null if there is none. Ties go to the one with the fewest attempts,
+ * and then to a random one.
+ */
 export function pickBest<Candidate extends Offer>(
   candidates: readonly Candidate[],
   costOf: (candidate: Candidate) => number,

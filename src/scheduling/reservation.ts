@@ -14,11 +14,11 @@ import { clearlyFitsOnMoreThan, shortfallOf, shortfallsIn } from './shortfalls.t
  */
 export const RESERVE_AFTER_MS = 60_000;
 /**
- * At most one in this many runners is reserved, of all runners and of those that could run one kind of jobs, but always
- * at least one …
+ * At most one in this many runners is reserved, rounded up. That applies both to all runners and to those that could
+ * run one kind of job.
  */
 const RUNNERS_PER_RESERVATION = 8;
-/** … and at most this many for one kind. */
+/** The maximum number of runners that are reserved for one kind of job. */
 const MOST_RESERVED = 128;
 /** How many other runners a single runner is compared with. */
 const COMPARED = 256;
@@ -29,13 +29,13 @@ const MOST_KINDS = 8;
 export interface NearTurns {
   readonly next: Lane;
   /**
-   * The turn of the jobs of this class. Null: the lane is not near, or a limit forbids them. Those of the next lane are
-   * `near` while a limit keeps them waiting.
+   * Returns the turn of the jobs of this class, or null if the lane is not near or a limit forbids them. The jobs of
+   * the next lane are `near` while a limit keeps them waiting.
    */
   turnOf(lane: Lane, jobClass: Wanted): 'next' | 'near' | null;
 }
 
-/** The runner accepts no job that needs less of any resource than `demand`. */
+/** A reserved runner, which accepts no job that needs less of any resource than `demand`. */
 export interface RunnerReservation {
   readonly allocation: Allocation;
   readonly demand: Resources;
@@ -47,7 +47,7 @@ interface Kind {
   /** `next` if one of them is next in fair-share order. */
   readonly turn: 'next' | 'near';
   readonly waitingSince: Timestamp;
-  /** Counted up to `MOST_RESERVED`. */
+  /** The number of these jobs. Counting stops once `MOST_RESERVED` is reached. */
   jobs: number;
 }
 
@@ -81,7 +81,7 @@ export function reserve(
   });
   const most = Math.ceil(allocationList.length / RUNNERS_PER_RESERVATION);
   const kept = new Map<Allocation, Resources>();
-  // One runner for each kind, then a second one for each, so that no kind takes them all.
+  // Each kind gets one runner, then a second one, and so on, so that no kind takes them all.
   for (let round = 0; choices.some(({ nearest }) => round < nearest.length); round += 1) {
     for (const { kind, nearest, untried } of choices) {
       if (round >= Math.min(kind.jobs, nearest.length) || kept.size >= most) continue;
@@ -93,9 +93,8 @@ export function reserve(
 }
 
 /**
- * Like `reserve`, for a single runner in the state that it will have: it is reserved if few enough runners have a
- * smaller shortfall.
- * @returns the demands that it is reserved for
+ * Returns the demands for which a single runner is reserved, given the state that it will have. Like `reserve`, it
+ * reserves the runner if few enough runners have a smaller shortfall.
  */
 export function demandsKeeping(
   only: Allocation,
@@ -120,17 +119,17 @@ function mostOf(able: number): number {
 }
 
 /**
- * Decides about a reservation when only one runner could run such jobs, so that other jobs may have nowhere else to go.
- * Unless one of these jobs is next, the runner alternates: it is reserved for one minute, then open for two, then
- * reserved for four, and so on. Both sides get it eventually, however long the current jobs run.
+ * Whether to reserve the only runner that could run such jobs, although other jobs may have nowhere else to go. Unless
+ * one of these jobs is next, the runner alternates: it is reserved for one minute, then open for two, then reserved for
+ * four, and so on. Both sides get it eventually, however long the current jobs run.
  */
 function isKeptAlone({ turn, waitingSince }: Kind, now: Timestamp): boolean {
   return turn === 'next' || Math.floor(Math.log2((now - waitingSince) / RESERVE_AFTER_MS)) % 2 === 0;
 }
 
 /**
- * Compares the runner with a sample if there are many. This is accurate enough: the leader assigns what is left idle
- * here.
+ * Whether the runner is among those with the smallest shortfall. If there are many runners, it is compared with a
+ * sample. That is accurate enough, because the leader assigns what is left idle here.
  */
 function isAmongNearest(only: Allocation, allocations: readonly Allocation[], kind: Kind, now: Timestamp): boolean {
   const shortfall = shortfallOf(only, kind.wanted);
@@ -142,15 +141,16 @@ function isAmongNearest(only: Allocation, allocations: readonly Allocation[], ki
   for (let at = 0; at < allocations.length; at += step) {
     const other = allocations[at] as Allocation;
     if (other.record.id === only.record.id) continue;
-    const its = shortfallOf(other, kind.wanted);
-    if (its !== Infinity) others += step;
-    if (its < shortfall || (its === shortfall && other.tieBreaker < only.tieBreaker)) nearer += step;
+    const otherShortfall = shortfallOf(other, kind.wanted);
+    if (otherShortfall !== Infinity) others += step;
+    if (otherShortfall < shortfall || (otherShortfall === shortfall && other.tieBreaker < only.tieBreaker))
+      nearer += step;
     if (nearer >= most) return false;
   }
   return others > 0 || isKeptAlone(kind, now);
 }
 
-/** The kinds that jobs with smaller demands keep passing, the longest waiting first. */
+/** Returns the kinds that jobs with smaller demands keep passing, the longest waiting first. */
 function passedKinds(state: Cluster, near: NearTurns, priority: number, since: Timestamp): Kind[] {
   return kindsThatWait(state, near, priority, since)
     .filter(({ wanted }) => isPassed(state.queue, wanted))

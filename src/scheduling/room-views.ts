@@ -28,9 +28,12 @@ class Selection implements RunnerView<Allocation> {
   }
 }
 
-/** The runners that have room for one need … */
+/** The views of the runners that have room for one need. */
 const BY_NEED = { most: 64, type: Selection };
-/** … and those that have some amount of one resource. Similar needs share these, so there may be any number of needs. */
+/**
+ * The views of the runners that have some amount of one resource free. Similar needs share them, so there may be any
+ * number of needs.
+ */
 const BY_AMOUNT = { most: 64, type: Selection };
 /** Amounts are rounded down to one of this many steps between two powers of two. */
 const STEPS = 4;
@@ -56,7 +59,7 @@ export function mayHaveRoom(index: ClusterState['runnerIndex'], need: Need, effo
   return index.keep(BY_NEED, need.key, view).list;
 }
 
-/** The shortest list that one resource or one constraint leaves. */
+/** Returns the shortest list of runners that any one resource or constraint of the need leaves. */
 function narrow(index: ClusterState['runnerIndex'], need: Need, effort: Effort) {
   const { demand } = need;
   let among = index.list;
@@ -75,7 +78,10 @@ function narrow(index: ClusterState['runnerIndex'], need: Need, effort: Effort) 
   return among.length <= COMPARE_ALL_UP_TO ? among : (index.labelled(need, among.length) ?? among);
 }
 
-/** Loans do not keep out jobs without processors. */
+/**
+ * Returns the room at a runner. Negative free processors count as 0, because loans do not keep out jobs without
+ * processors.
+ */
 function roomAt({ free, jobs }: Allocation) {
   return { free: free.cpuMilli < 0 ? { ...free, cpuMilli: 0 } : free, attempts: jobs.size };
 }

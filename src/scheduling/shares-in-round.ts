@@ -21,20 +21,23 @@ export interface OpenedLane extends Mutable<Rank> {
   readonly above: OpenedShare;
   readonly weight: number;
   use: Use;
-  /** Null: no job is left. */
+  /** The lane's next job, or null if no job is left. */
   head: NextInLane | null;
-  /** Created when the first job of the lane comes up: most lanes are not reached in a round. */
+  /**
+   * The lane's iterator. It is created when the first job of the lane comes up, because most lanes are not reached in a
+   * round.
+   */
   order: LaneOrder | null;
 }
 
 /** The turn of a share after the decisions of this round. */
 export interface OpenedShare extends Mutable<Rank> {
   readonly before: ShareTurn;
-  /** Null: the whole cluster. */
+  /** The parent, or null for the whole cluster. */
   readonly above: OpenedShare | null;
   readonly weight: number;
   use: Use;
-  /** Created when the share is reached. */
+  /** The children in their current order. The queue is created when the share is reached. */
   below: MergedQueue<Opened> | null;
 }
 
@@ -50,7 +53,7 @@ export class SharesInRound {
   readonly #capacity: Capacity;
   readonly #limits: LimitsInRound;
   readonly #root: OpenedShare;
-  /** What was reached so far. */
+  /** The lanes and shares that were reached so far, by their turn before the round. */
   readonly #opened = new Map<Before, Opened>();
 
   /** @param ending jobs whose resources no longer count */
@@ -60,10 +63,11 @@ export class SharesInRound {
     this.#limits = limits;
     this.#root = openShare(turns.root(), null);
     const freed = new Set(ending.flatMap((plan) => this.#free(plan)));
-    // From the lanes to the root: a share has its place by what is below it.
+    // Entries are put back from the lanes to the root, because the rank of a share depends on what is below it.
     for (const one of [...freed].toSorted((a, b) => levelOf(b) - levelOf(a))) this.#putBack(one);
   }
 
+  /** Returns the lane whose turn it is, or null if no lane is left. */
   firstLane(): OpenedLane | null {
     let share = this.#root;
     for (;;) {
@@ -74,7 +78,7 @@ export class SharesInRound {
         continue;
       }
       if (share.above === null) return null;
-      // What came first below it is at a limit.
+      // The entry that gave this share its rank is at a limit, so the share must be ranked again.
       const { above } = share;
       this.#below(above).pop();
       this.#putBack(share);
@@ -146,7 +150,7 @@ export class SharesInRound {
     return opened;
   }
 
-  /** Subtracts a job that ends from the lane and the shares that it counts for. @returns these */
+  /** Subtracts an ending job from the lane and the shares that it counts for, and returns them. */
   #free(plan: JobPlan): readonly Opened[] {
     const lane = this.#turns.get(plan.queue)?.byProject.get(plan.project);
     const path: Before[] = lane === undefined ? [] : [lane];
@@ -163,7 +167,7 @@ export class SharesInRound {
     return freed;
   }
 
-  /** Leaves it out if nothing of it may start. */
+  /** Puts a lane or share into the queue of its parent, unless none of its jobs may start. */
   #putBack(one: Opened): void {
     if (one.above === null) return;
     if (!isLane(one)) {
@@ -185,7 +189,7 @@ export class SharesInRound {
     return opened.below.peek();
   }
 
-  /** How much its next job would add to its share. */
+  /** Returns how much the next job of a lane or share would add to its share. */
   #costOfNext(share: Opened | Before): number {
     let first: Opened | Before | undefined = share;
     while (first !== undefined && !('head' in first)) {
@@ -214,7 +218,7 @@ function isLane(one: Opened): one is OpenedLane {
   return 'head' in one;
 }
 
-/** The root has no place among others. */
+/** Whether the rank of a share is that of its first child. That always holds for the root, which is not ranked. */
 function isRankedBy({ above, priority, key }: OpenedShare, first: Rank): boolean {
   return above === null || (priority === first.priority && key === first.key);
 }

@@ -11,7 +11,7 @@ interface Entry extends HeapEntry {
   shortfall: number;
 }
 
-/** The runners that could ever run one kind of jobs, in the order of how much they are short of its demand. */
+/** The runners that could ever run one kind of job, ordered by their shortfall for its demand. */
 class Shortfalls implements RunnerView<Allocation> {
   readonly #need: Need;
   readonly #entries = new Map<Allocation, Entry>();
@@ -27,10 +27,12 @@ class Shortfalls implements RunnerView<Allocation> {
     for (const allocation of among) this.put(allocation);
   }
 
+  /** The number of runners that could ever run such jobs. */
   get able(): number {
     return this.#entries.size;
   }
 
+  /** Returns the runners with the smallest shortfall. */
   nearest(count: number): readonly Allocation[] {
     return Array.from(this.#heap.values().take(count), ({ allocation }) => allocation);
   }
@@ -62,8 +64,9 @@ const SAMPLE = 256;
 const TOLERATED_FULL = 16;
 
 /**
- * Returns a function for one call of the scheduler. Ordering many runners takes milliseconds, so it does that for one
- * new kind at most. For further ones it compares a sample, which stays the same while no runner comes or goes.
+ * Returns a function that orders runners by shortfall during one call of the scheduler. Ordering many runners takes
+ * milliseconds, so the function does that for at most one new kind. For further kinds it compares a sample, which stays
+ * the same while no runner comes or goes.
  */
 export function shortfallsIn(index: ClusterState['runnerIndex']): (need: Need) => Shortfalls {
   const { list } = index;
@@ -88,8 +91,8 @@ export function shortfallsIn(index: ClusterState['runnerIndex']): (need: Need) =
 }
 
 /**
- * A quick search that spares a cluster with much room from ordering its runners. It gives up when most of those that
- * it has seen have no room.
+ * Whether a quick search finds more than `count` runners with room, which spares a cluster with much room from ordering
+ * its runners. The search gives up when most runners that it has seen have no room.
  */
 export function clearlyFitsOnMoreThan(count: number, runners: readonly Allocation[], need: Need): boolean {
   if (runners.length <= count) return false;
@@ -104,8 +107,8 @@ export function clearlyFitsOnMoreThan(count: number, runners: readonly Allocatio
 }
 
 /**
- * The largest share of a runner's resources that must still be freed for a demand: zero or less if it fits now,
- * infinite if it never will.
+ * Returns the largest share of a runner's resources that must still be freed for a demand: zero or less if it fits now,
+ * and Infinity if it never will.
  */
 export function shortfallOf(allocation: Allocation, need: Need): number {
   const { record } = allocation;
