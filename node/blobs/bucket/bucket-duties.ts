@@ -22,8 +22,9 @@ export interface BucketDutiesDependencies {
   readonly uploader: Uploader;
   readonly retention: Retention;
   readonly housekeeping: Housekeeping;
-  /** The bytes that were added to the disk since the start, and the most that it can have. */
+  /** Returns the number of bytes that were added to the disk since the start. */
   readonly addedBytes: () => number;
+  /** Returns the maximum number of bytes that the disk can hold. */
   readonly capacityBytes: () => number;
   /** The number of client puts and reads in progress. */
   readonly active: () => number;
@@ -35,14 +36,20 @@ export interface BucketDutiesDependencies {
   readonly now: () => number;
 }
 
-/** Uploads begin early when this part of the disk was written, so that a small disk has room before it is needed. */
+/**
+ * Uploads begin early once this fraction of the disk has been written, so that a small disk has room before it is
+ * needed.
+ */
 const BATCH_PART = 1 / 8;
-/** Each try of a round lists all objects, so the pauses after failures grow to this part of the time between rounds. */
+/**
+ * Each attempt at a round lists all objects, so the pauses after failures grow to this fraction of the time between
+ * rounds.
+ */
 const ROUND_RETRY_PART = 1 / 12;
 
 type Duty = 'uploads' | 'collection';
 
-/** Decides when a member uploads and when the leader collects, and remembers how that has failed. */
+/** Decides when a member uploads and when the leader collects, and records the failures of both duties. */
 export class BucketDuties {
   readonly #dependencies: BucketDutiesDependencies;
   readonly #limits: BlobLimits;
@@ -57,7 +64,7 @@ export class BucketDuties {
   #addedAtSweep = 0;
   #isHurried = false;
   #uploadedUntil: number | null = null;
-  /** This member has begun a round and not finished it. */
+  /** Whether this member has begun a round and not finished it. */
   #isCollecting = false;
   readonly #failures: Record<Duty, BucketFailure | null> = { uploads: null, collection: null };
 
@@ -74,22 +81,24 @@ export class BucketDuties {
     return this.#failures.collection;
   }
 
-  /** As in `BucketStatus`. */
+  /** The start time of the latest sweep that left nothing to upload: see `BucketStatus`. */
   get uploadedUntil(): number | null {
     return this.#uploadedUntil;
   }
 
-  /** A put waits for room. */
+  /** Starts a sweep at the next tick, because a put is waiting for room. */
   hurry(): void {
     this.#isHurried = true;
   }
 
-  /** Any blob of the disk may be due. */
+  /** Makes the next sweep examine all blobs on the disk, instead of only the changed ones. */
   sweepAll(): void {
     this.#began.fullSweep = -Infinity;
   }
 
-  /** The bucket may have another owner, or be reached in another way. */
+  /**
+   * Schedules a check of the bucket's owner and a full sweep, because the owner or the way of access may have changed.
+   */
   checkOwner(): void {
     this.#began.ownerCheck = -Infinity;
     this.sweepAll();
@@ -174,8 +183,8 @@ export class BucketDuties {
   }
 
   /**
-   * Uploads share the blob thread with clients, who often read what was just written. So a sweep lets them go first, but
-   * only at its beginning and while the disk has room, or a busy member would fall behind.
+   * Lets clients go first, because uploads share the blob thread with them and they often read what was just written. A
+   * sweep waits only at its beginning and while the disk has room, or a busy member would fall behind.
    */
   async #waitForClients(mayWait: () => boolean): Promise<void> {
     const { active, signal } = this.#dependencies;
@@ -183,7 +192,10 @@ export class BucketDuties {
       await sleepOrAbort(this.#limits.bucketTickMs, { signal, ref: false });
   }
 
-  /** The first time is soon after the start, because a crash of the machine is the most likely cause of damage. */
+  /**
+   * Verifies the catalog at intervals. The first verification is soon after the start, because a crash of the machine
+   * is the most likely cause of damage.
+   */
   async #verifyIfDue(): Promise<void> {
     const { catalog, journal, clock } = this.#dependencies;
     if (clock() - this.#began.verification < this.#limits.scrubEveryMs) return;
@@ -203,7 +215,7 @@ export class BucketDuties {
     const { round, checkpoint } = await journal.catchUp();
     // The state limits the journal, and a busy cluster can reach that limit between two rounds.
     const isJournalLong = catalog.head.position - (checkpoint?.position ?? 0) >= this.#limits.bucketJournalSegments;
-    const isRoundDue = this.#isCollecting || this.#isOver(round);
+    const isRoundDue = this.#isCollecting || this.#isRoundOver(round);
     if (!isJournalLong && !isRoundDue) return;
     await objects.expectOwner();
     if (!isRoundDue) return await housekeeping.shortenJournal();
@@ -216,7 +228,7 @@ export class BucketDuties {
     this.#isCollecting = false;
   }
 
-  #isOver(round: Timestamp): boolean {
+  #isRoundOver(round: Timestamp): boolean {
     const { clock, now } = this.#dependencies;
     const { bucketRoundMs } = this.#limits;
     // A start time far in the future comes from a wrong clock, so the age of that round is measured locally.

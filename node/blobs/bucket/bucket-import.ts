@@ -13,9 +13,9 @@ import { claimPrefix, type Owner, readOwner } from './owner.ts';
 import { writeChanges, writeLarge, writePack } from './write-objects.ts';
 
 export interface ImportOptions {
-  /** That of the new cluster. */
+  /** The id of the new cluster. */
   readonly clusterId: string;
-  /** The first round of its collection. */
+  /** The first round of the new cluster's collection. */
   readonly round: Timestamp;
   /** The end of the retention of all blobs. */
   readonly keepUntil: Timestamp;
@@ -27,7 +27,7 @@ export interface ImportOptions {
 export interface ImportedContent {
   readonly origin: string;
   readonly round: Timestamp;
-  /** Null if there are no blobs. */
+  /** The checkpoint that lists the blobs, or null if there are none. */
   readonly checkpoint: Checkpoint | null;
 }
 
@@ -36,14 +36,14 @@ interface SmallBlob {
   readonly bytes: Uint8Array;
 }
 
-/** While a restore writes to a prefix, the owner is the id of the new cluster after this text. */
+/** While a restore writes to a prefix, the id of its owner is this text followed by the id of the new cluster. */
 const UNFINISHED = 'unfinished-restore-';
-/** An id has these after the digits of its round. */
+/** The number of random bytes that follow the round in the id of an object. */
 const RANDOM_BYTES = 10;
 
 /**
- * Fills a prefix for a cluster that does not run yet. Memory holds only the pack and the part of the checkpoint that are
- * being filled, and what the current calls of `put` are sending.
+ * Fills a prefix for a cluster that does not run yet. Memory holds only the pack and the part of the checkpoint that
+ * are being filled, and what the current calls of `put` are sending.
  *
  * An import deletes nothing. If it is interrupted, the next one takes over the prefix with the same origin, so the
  * collector of that cluster finds the objects that were left, and deletes them.
@@ -89,32 +89,32 @@ export class BucketImport {
   }
 
   /**
-   * Calls may overlap.
+   * Adds a blob to the bucket. Calls may overlap.
    * @param content must fail at its end if it does not match the digest
    * @throws Fault `bucketUnavailable`; the errors of the content
    */
   async put(digest: Digest, content: AsyncIterable<Uint8Array>): Promise<void> {
     const { size } = digest;
     if (size > BLOCK_BYTES)
-      return await this.#list(digest, await writeLarge(this.#objects, this.#options.round, { size, content }));
+      return await this.#addEntry(digest, await writeLarge(this.#objects, this.#options.round, { size, content }));
     const full = this.#pack.add({ digest, bytes: await concat(content) }, size);
     if (full !== null) await this.#writePack(full);
   }
 
-  /** Writes the rest, once all calls of `put` have ended. */
+  /** Writes the last pack and the last part of the checkpoint. All calls of `put` must have ended. */
   async finish(): Promise<ImportedContent> {
     await this.#writePack(this.#pack.items);
     if (this.#entries.length > 0) await this.#writePart();
     const parts = this.#parts;
     const last = parts.at(-1);
-    // No segment precedes this checkpoint. The id of a part tells its history from all others just as well.
+    // No segment precedes this checkpoint. The id of a part identifies its history as well as that of a segment would.
     const checkpoint = last === undefined ? null : { position: 1, segment: last.id, parts };
     return { origin: this.#unfinished.origin, round: this.#options.round, checkpoint };
   }
 
   /**
-   * Gives the prefix to the new cluster, so that no other import can take it over.
-   * @throws Rejection `conflict` if one has done so already
+   * Transfers the prefix to the new cluster, so that no other import can take it over.
+   * @throws Rejection `conflict` if another import has already taken it over
    */
   async handOver(): Promise<void> {
     const target = this.#target;
@@ -125,10 +125,10 @@ export class BucketImport {
 
   async #writePack(blobs: readonly SmallBlob[]): Promise<void> {
     for (const { blob, location } of await writePack(this.#objects, this.#options.round, blobs))
-      await this.#list(blob.digest, location);
+      await this.#addEntry(blob.digest, location);
   }
 
-  async #list({ size, ...name }: Digest, location: Location): Promise<void> {
+  async #addEntry({ size, ...name }: Digest, location: Location): Promise<void> {
     const retention = { lastUse: this.#options.keepUntil, account: null };
     this.#entries.push({ kind: 'add', name, size, ...retention, ...location, condemnedAt: null, isDamaged: false });
     if (this.#entries.length >= this.#limits.bucketCheckpointPartBlobs) await this.#writePart();

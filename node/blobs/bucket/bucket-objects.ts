@@ -18,12 +18,12 @@ export interface ListedObject {
 }
 
 export interface BucketObjectsDependencies {
-  /** The prefix, with the current credentials. */
+  /** Returns a client for the prefix, with the current credentials. */
   readonly target: () => Promise<Target>;
   readonly owner: () => Owner;
   /** Returns 20 random hexadecimal digits. */
   readonly randomDigits: () => string;
-  /** Ends all requests. */
+  /** The signal that aborts all requests. */
   readonly signal: AbortSignal;
   /** Called when a read fails, unless the one before it has failed too. */
   readonly onReadFailure?: (failure: BucketFailure) => void;
@@ -73,12 +73,15 @@ export class BucketObjects {
     return this.#bytesRead;
   }
 
-  /** Null unless the latest read has failed. */
+  /** The failure of the latest read, or null if that read succeeded. */
   get readFailure(): BucketFailure | null {
     return this.#readFailure;
   }
 
-  /** @returns the id of the new object @throws the Faults `corrupt` and `diskFailed` of the content, as they are */
+  /**
+   * Writes a new object and returns its id.
+   * @throws the Faults `corrupt` and `diskFailed` of the content, unchanged
+   */
   async put(folder: ObjectFolder, round: Timestamp, content: Uint8Array | AsyncIterable<Uint8Array>): Promise<string> {
     const id = round.toString(16).padStart(ROUND_DIGITS, '0') + this.#dependencies.randomDigits();
     this.requests.put += 1;
@@ -88,14 +91,17 @@ export class BucketObjects {
     return id;
   }
 
-  /** Null if there is no such object. The bytes are not verified, and the caller must iterate over them. */
+  /**
+   * Opens an object, or returns null if it does not exist. The bytes are not verified, and the caller must iterate over
+   * them.
+   */
   async get(folder: ObjectFolder, id: string, range?: ByteRange): Promise<AsyncIterable<Uint8Array> | null> {
     const request = new AbortController();
     const stream = await this.#read((target) => target.get(this.#folderOf(folder) + id, range), request);
-    return stream === null ? null : this.#atPace(stream, request);
+    return stream === null ? null : this.#withMinimumPace(stream, request);
   }
 
-  /** A URL at which the object can be read for a short time. Null if none can be signed at once. */
+  /** Returns a URL at which the object can be read for a short time, or null if none can be signed promptly. */
   async addressOf(folder: ObjectFolder, id: string, range?: ByteRange): Promise<string | null> {
     const { bucketAddressMs, bucketSignMs } = this.#limits;
     const signing = this.#call(async (target) =>
@@ -105,7 +111,10 @@ export class BucketObjects {
     return address === TIMED_OUT ? null : (address ?? null);
   }
 
-  /** As `Target.enforcesRanges`. False also if the service does not answer in time, and for a while after a failure. */
+  /**
+   * Returns whether the service enforces the range of a signed URL (`Target.enforcesRanges`). The result is also false
+   * if the service does not answer in time, and for a while after a failure.
+   */
   async enforcesRanges(folder: ObjectFolder, id: string): Promise<boolean> {
     const { clock } = this.#dependencies;
     const { bucketRangeTestMs, bucketRangePauseMs } = this.#limits;
@@ -125,7 +134,9 @@ export class BucketObjects {
     return result === true;
   }
 
-  /** Objects that have no id as their name were written by somebody else, and are left out. */
+  /**
+   * Lists the objects of a folder. An object whose name is not an id was written by another program, and is left out.
+   */
   async *list(folder: ObjectFolder): AsyncGenerator<ListedObject, void> {
     const prefix = this.#folderOf(folder);
     this.requests.list += 1;
@@ -169,12 +180,18 @@ export class BucketObjects {
     );
   }
 
-  /** The origin is a part of each key, so that no cluster can delete the objects of another one. */
+  /**
+   * Returns the key prefix of a folder. It includes the origin, so that no cluster can delete the objects of another
+   * one.
+   */
   #folderOf(folder: ObjectFolder): string {
     return `${this.#dependencies.owner().origin}/${folder}/`;
   }
 
-  /** Somebody waits for a read, so its answer must begin soon. */
+  /**
+   * Runs a read and records whether it failed. A caller is waiting for it, so the answer must begin within
+   * `bucketAnswerMs`.
+   */
   async #read<Result>(read: (target: Target) => Promise<Result>, request = new AbortController()): Promise<Result> {
     const { bucketAnswerMs } = this.#limits;
     this.requests.get += 1;
@@ -209,10 +226,14 @@ export class BucketObjects {
   }
 
   /**
-   * The target resumes a broken answer for as long as any byte arrives, so only this limit ends a read from a service that
-   * throttles. The time that the reader takes does not count.
+   * Forwards a stream, and aborts it if the service sends too slowly. The target resumes a broken answer for as long as
+   * any byte arrives, so only this limit ends a read from a service that throttles. The time that the consumer takes
+   * does not count.
    */
-  async *#atPace(stream: AsyncIterable<Uint8Array>, request: AbortController): AsyncGenerator<Uint8Array, void> {
+  async *#withMinimumPace(
+    stream: AsyncIterable<Uint8Array>,
+    request: AbortController,
+  ): AsyncGenerator<Uint8Array, void> {
     const { clock } = this.#dependencies;
     const { bucketAnswerMs, bucketPaceBytes } = this.#limits;
     const giveUp = (): void => request.abort(new Fault('bucketUnavailable', 'the bucket sends too slowly'));
@@ -245,14 +266,15 @@ export class BucketObjects {
   }
 }
 
-/** A failure keeps the time of the first error that was not followed by a success. */
+/** Returns the failure after another error. Its `since` remains the time of the first error after the last success. */
 export function continuedFailure(earlier: BucketFailure | null, error: unknown, now: number): BucketFailure {
   return { since: earlier?.since ?? now, message: errorMessage(withServiceError(error)) };
 }
 
 /**
- * A refusal of the service, such as that of expired credentials, is not the fault of the client who waits for a blob.
- * The message reaches teams, so only the cause names the bucket and its endpoint.
+ * Turns an error of the service into Fault `bucketUnavailable`. A refusal, such as that of expired credentials, is not
+ * the fault of the client that waits for a blob. The message reaches teams, so only the cause names the bucket and its
+ * endpoint.
  */
 function asBucketFault(error: unknown): unknown {
   const isOfService =

@@ -27,7 +27,7 @@ type Bytes = Uint8Array<ArrayBuffer>;
 
 /** If a pack is asked for this many blobs, it is read whole, because the rest of their tree is probably wanted next. */
 const WHOLE_PACK_READS = 3;
-/** For this many packs, the number of recent reads is remembered. */
+/** The number of packs whose recent reads are counted. */
 const COUNTED_PACKS = 256;
 const PACKS_AT_ONCE = 8;
 
@@ -35,7 +35,7 @@ const PACKS_AT_ONCE = 8;
 export class BucketReader {
   readonly #dependencies: BucketReaderDependencies;
   readonly #limits: BlobLimits;
-  /** Whole packs by their id. Their bytes are not verified. */
+  /** A cache of whole packs by their id. Their bytes are not verified. */
   readonly #packs: LRUCache<string, Uint8Array>;
   readonly #reads = new LRUCache<string, number>({ max: COUNTED_PACKS });
   readonly #loading = new SharedTasks<Uint8Array | null>();
@@ -46,7 +46,10 @@ export class BucketReader {
     this.#packs = new LRUCache({ maxSize: limits.bucketPackCacheBytes, sizeCalculation: ({ length }) => length + 1 });
   }
 
-  /** The bytes of a blob in a pack. @throws as `#entryForRetry` */
+  /**
+   * Returns the verified bytes of a blob in a pack.
+   * @throws as `#entryForRetry`
+   */
   async readPacked(first: CatalogEntry): Promise<Bytes> {
     let entry = first;
     for (let isRetry = false; ; isRetry = true) {
@@ -56,7 +59,10 @@ export class BucketReader {
     }
   }
 
-  /** Leaves out the blobs whose bytes are missing or wrong. Each result has its own buffer. @throws Fault `bucketUnavailable` */
+  /**
+   * Reads blobs from packs, and leaves out those whose bytes are missing or wrong. Each result has its own buffer.
+   * @throws Fault `bucketUnavailable`
+   */
   async readFromPacks(
     entries: readonly CatalogEntry[],
   ): Promise<readonly (CatalogEntry & HeldBlob & { bytes: Bytes })[]> {
@@ -78,8 +84,8 @@ export class BucketReader {
   }
 
   /**
-   * A range of a blob that is an object of its own. The range must not be empty. The call waits for the first block, so
-   * that a failure of the bucket is known before the caller begins its own answer.
+   * Opens a range of a blob that is an object of its own. The range must not be empty. The call waits for the first
+   * block, so that a failure of the bucket is known before the caller begins its own answer.
    * @throws as `#entryForRetry`, also while reading
    */
   async openLarge(entry: CatalogEntry, range: ByteRange): Promise<AsyncIterable<Bytes>> {
@@ -123,7 +129,9 @@ export class BucketReader {
     if (start === 0 && end === entry.size) this.#dependencies.observations.checked(entry, false);
   }
 
-  /** The blocks from `start` on, until one includes `end`. The iteration ends early at a missing or wrong block. */
+  /**
+   * Yields the verified blocks from `start` up to the one that includes `end`, but stops at a missing or wrong block.
+   */
   async *#intactBlocks(entry: CatalogEntry, start: number, end: number): AsyncGenerator<Uint8Array, void> {
     const { object, size, checksums } = entry;
     const until = Math.min(size, Math.ceil(end / BLOCK_BYTES) * BLOCK_BYTES);
@@ -173,8 +181,8 @@ export class BucketReader {
   }
 
   /**
-   * Decides how a read goes on that has found an object missing or wrong. The collector may have moved the blob, and a
-   * single wrong answer may be the fault of the connection.
+   * Returns the entry with which to repeat a read that has found an object missing or wrong. The collector may have
+   * moved the blob, and a single wrong answer may be the fault of the connection.
    * @param isRetry whether the read was already a second try
    * @throws Fault `bucketUnavailable`; Fault `corrupt` when the damage is new; Rejection `notFound` when the blob has
    *   been deleted, or the catalog knew of the damage

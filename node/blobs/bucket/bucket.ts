@@ -40,7 +40,7 @@ export interface BucketDependencies extends Pick<RetentionDependencies, 'needed'
   readonly active: () => number;
   readonly log: BucketLog;
   readonly table: CatalogTable;
-  /** Does not access the bucket yet. */
+  /** Creates a client for the bucket, without sending a request. */
   readonly connect: (settings: Pick<BucketSettings, 'address' | 'env'>) => Promise<Target>;
   /** Returns 20 random hexadecimal digits. */
   readonly randomDigits: () => string;
@@ -52,8 +52,10 @@ export interface BucketDependencies extends Pick<RetentionDependencies, 'needed'
 }
 
 /**
+ * Whether the bucket has a blob.
  * - `kept`: a client may rely on the blob.
  * - `condemned`: the blob can be read, but needs copies on the disks before a client relies on it.
+ * - `absent`: the bucket has no intact copy of the blob.
  */
 export type Presence = 'kept' | 'condemned' | 'absent';
 
@@ -180,29 +182,37 @@ export class Bucket {
     return { blobs, bytes, spaceBytes: this.spaceBytes, damagedBlobs, uploadedUntil, failure, ...traffic };
   }
 
-  /** As `Retention.usage`. */
+  /** Returns what the blobs in the bucket are used for: see `Retention.usage`. */
   async usage(): Promise<SpaceUsage | null> {
     return await this.#retention.usage();
   }
 
-  /** The bytes of a segment of the journal, if this member has applied or written it lately. */
+  /**
+   * Returns the bytes of a segment of the journal if this member has recently applied or written it, and otherwise
+   * null.
+   */
   recentSegment(id: string): Uint8Array | null {
     return this.#journal.recentSegment(id);
   }
 
-  /** The size of a blob by the catalog as it is, which may lack the latest blobs. Null: it has no intact one. */
+  /**
+   * Returns the size of a blob according to this member's catalog, which may lack the latest blobs. Returns null if the
+   * catalog lists no intact copy.
+   */
   async knownSize(name: BlobName): Promise<number | null> {
     const [entry = null] = await this.#journal.findKnown([name]);
     return entry === null || entry.isDamaged ? null : entry.size;
   }
 
-  /** Like `knownSize`, but certain for every blob that had left a disk before the call. */
+  /** Returns the size as `knownSize` does, but is certain to find every blob that had left a disk before the call. */
   async size(name: BlobName): Promise<number | null> {
     const entry = await this.#find(name);
     return entry === null || entry.isDamaged ? null : entry.size;
   }
 
-  /** What the bucket has of blobs that a client wants to rely on. This counts as a use of them. */
+  /**
+   * Returns the presence of each blob that a client wants to rely on, and records a use of the blobs that are found.
+   */
   async use(names: readonly WantedBlob[]): Promise<readonly Presence[]> {
     const entries = await this.#journal.findCurrent(names);
     return names.map((name, at) => {
@@ -213,7 +223,10 @@ export class Bucket {
     });
   }
 
-  /** For each copy on a disk, whether the bucket makes it unnecessary. While that is unknown, none is. */
+  /**
+   * Returns for each copy on a disk whether the bucket makes it unnecessary. While that is unknown, the answer is
+   * false.
+   */
   async covers(copies: readonly Pick<IndexedBlob, 'name' | 'lastUse'>[]): Promise<readonly boolean[]> {
     const entries = await this.#journal.findCurrent(copies.map(({ name }) => name)).catch((error: unknown) => {
       if (error instanceof Fault) return [];
@@ -224,7 +237,8 @@ export class Bucket {
   }
 
   /**
-   * Null if the bucket does not have the blob. Whatever is read whole is also copied to the disk, if that is cheap.
+   * Opens a blob, or returns null if the bucket does not have it. A blob that is read whole is also copied to the disk,
+   * if that is cheap.
    * @throws Rejection `invalidRequest`; as `BucketReader`, also while reading
    */
   async open(name: BlobName, range: ByteRange): Promise<OpenBlob | null> {
@@ -244,8 +258,9 @@ export class Bucket {
   }
 
   /**
-   * Where a worker can read a blob by itself, which counts as a use. A blob in a pack has no address of its own: see
-   * `locate`. Null: the blob must be read with `open` or from a disk. This method throws no Fault.
+   * Returns an address at which a worker can read a blob directly, and records a use. Returns null if the blob must be
+   * read with `open` or from a disk. A blob in a pack has no address of its own: see `locate`. This method throws no
+   * Fault.
    */
   async addressOf(name: BlobName): Promise<AddressedBlob | null> {
     if (this.isUnreadable) return null;
@@ -262,7 +277,10 @@ export class Bucket {
     }
   }
 
-  /** As `locateFiles`, which counts as a use of the files that it finds. This method throws no Fault. */
+  /**
+   * Returns where the bucket has these files (`locateFiles`), and records a use of those found. This method throws no
+   * Fault.
+   */
   async locate(files: readonly Digest[]): Promise<LocatedFiles> {
     const recordUses = (entries: readonly CatalogEntry[]): Promise<void> => this.#recordUses(entries);
     const parts = { catalog: this.#catalog, objects: this.#objects, recordUses };
@@ -274,7 +292,10 @@ export class Bucket {
     }
   }
 
-  /** Null for each blob that must be read with `open`, which also says why it cannot be read. */
+  /**
+   * Reads small blobs from packs. The result is null for each blob that must be read with `open`, which also reports
+   * why a blob cannot be read.
+   */
   async readMany(digests: readonly Digest[]): Promise<readonly (Uint8Array | null)[]> {
     const entries = await this.#journal.findKnown(digests);
     const packed = entries.flatMap((entry, at) =>
@@ -297,7 +318,10 @@ export class Bucket {
     await this.#journal.idle();
   }
 
-  /** A blob that the catalog has can be read without asking the leader, even if the cluster has none. */
+  /**
+   * Finds the entry of a blob. The leader is asked only if this member's catalog has no intact entry, so known blobs
+   * can be read even while the cluster has no leader.
+   */
   async #find(name: BlobName): Promise<CatalogEntry | null> {
     const [known = null] = await this.#journal.findKnown([name]);
     if (known !== null && !known.isDamaged) return known;
@@ -326,7 +350,10 @@ function isNewDamage({ before, after }: EntryChange): boolean {
   return after?.isDamaged === true && before?.isDamaged !== true;
 }
 
-/** A call may wait for a leader, which must not keep the member from stopping. */
+/**
+ * Wraps the log so that its calls end with the signal. A call may wait for a leader, which must not keep the member
+ * from stopping.
+ */
 function logUntil(log: BucketLog, signal: AbortSignal): BucketLog {
   const call = async <Result>(start: () => Promise<Result>): Promise<Result> => {
     signal.throwIfAborted();

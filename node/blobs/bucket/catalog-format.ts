@@ -11,7 +11,7 @@ export const BLOCK_BYTES = 1024 * 1024;
 export interface Location {
   readonly object: string;
   readonly offset: number;
-  /** The checksums of the blocks, one after another. Null for a blob in a pack. */
+  /** The concatenated checksums of the blocks, or null for a blob in a pack. */
   readonly checksums: Uint8Array | null;
 }
 
@@ -26,18 +26,18 @@ export interface CatalogedBlob extends Location, BlobKeeping {
   readonly size: number;
   /** When the collector decided to delete the blob. Until it does so, the blob can be read, and a use saves it. */
   readonly condemnedAt: number | null;
-  /** A member has found the object missing or damaged. Reads still try it, but nobody relies on it. */
+  /** Whether a member has found the object missing or damaged. Reads still try the object, but nothing relies on it. */
   readonly isDamaged: boolean;
 }
 
 export interface CatalogEntry extends CatalogedBlob {
-  /** The position of the journal from which on the catalog has had this blob. */
+  /** The position in the journal since which the catalog has had this blob. */
   readonly position: number;
 }
 
 /**
- * A change is decided on a catalog that may be outdated by the time that the change is applied. So each one names what it
- * has seen, and has no effect if the entry differs.
+ * A change to the catalog. It is decided on a catalog that may be outdated by the time that the change is applied. A
+ * change therefore names the values that it was based on, and has no effect if the entry differs.
  */
 export type CatalogChange =
   | ({ readonly kind: 'add' } & CatalogedBlob)
@@ -50,7 +50,7 @@ export type CatalogChange =
 const FORMAT = 1;
 const CRC_BYTES = 4;
 
-/** Records name their fields once for each object, which halves its size. */
+/** The codec of objects in the bucket. Records name their fields once for each object, which halves its size. */
 const objects = new Packr({ useRecords: true, copyBuffers: true });
 const rows = new Packr({ useRecords: false, copyBuffers: true });
 
@@ -62,14 +62,21 @@ export function encodeChanges(changes: readonly CatalogChange[]): Uint8Array {
   return new Uint8Array(objects.pack({ format: FORMAT, changes: plain }));
 }
 
-/** @param bytes already verified against the hash in the replicated state @throws Fault `corrupt` */
+/**
+ * Decodes the changes of a segment or of a part of a checkpoint.
+ * @param bytes must already be verified against the hash in the replicated state
+ * @throws Fault `corrupt`
+ */
 export function decodeChanges(bytes: Uint8Array): readonly CatalogChange[] {
   const { format, changes } = objects.unpack(bytes) as { format: number; changes: CatalogChange[] };
   if (format !== FORMAT) throw new Fault('corrupt', `the catalog in the bucket has the unknown format ${format}`);
   return changes;
 }
 
-/** A damaged row could make the collector delete an object that is in use, so each has a checksum of key and value. */
+/**
+ * Encodes a row with a checksum of its key and value, because a damaged row could make the collector delete an object
+ * that is in use.
+ */
 export function encodeRow(key: Uint8Array, fields: readonly unknown[]): Uint8Array {
   const packed = rows.pack(fields);
   const row = Buffer.allocUnsafe(CRC_BYTES + packed.length);
@@ -78,7 +85,7 @@ export function encodeRow(key: Uint8Array, fields: readonly unknown[]): Uint8Arr
   return row;
 }
 
-/** The checksum of a row that is known to be intact. */
+/** Returns the stored checksum of a row that is known to be intact. */
 export function checksumOfRow(row: Uint8Array): number {
   return Buffer.from(row.buffer, row.byteOffset, CRC_BYTES).readUInt32BE();
 }

@@ -14,11 +14,11 @@ export type KeyRange = ({ readonly gte: Uint8Array } | { readonly gt: Uint8Array
 /** The sorted rows that hold a member's catalog. All methods throw Fault `diskFull`, `diskFailed`, `corrupt`. */
 export interface CatalogTable {
   getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
-  /** The rows of a range in pages, as they were when the first page was asked for. */
+  /** Yields the rows of a range in pages, as they were when the first page was requested. */
   pages(range: KeyRange, pageRows: number): AsyncIterable<readonly Row[]>;
   /** Makes all changes durable, or none. */
   write(writes: readonly TableWrite[]): Promise<void>;
-  /** Removes all rows, also if they cannot be read. */
+  /** Removes all rows, even if they cannot be read. */
   clear(): Promise<void>;
   close(): Promise<void>;
 }
@@ -120,7 +120,10 @@ export class LevelCatalogTable implements CatalogTable {
   }
 }
 
-/** LevelDB reports a file that is missing or too short as an error of I/O, which only a new database ends. */
+/**
+ * Converts an error of a read. LevelDB reports a missing or truncated file as an I/O error, but only a new database
+ * repairs that, so it becomes Fault `corrupt`.
+ */
 function readingError(error: unknown): Error {
   const fault = storageError(error, 'reading the catalog of the bucket');
   const isDamage = fault instanceof Fault && fault.code === 'diskFailed' && LOST_FILE.test(fault.message);

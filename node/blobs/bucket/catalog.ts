@@ -18,11 +18,12 @@ import type { CatalogTable, TableWrite } from './catalog-table.ts';
 /** How far a catalog has followed the journal, and what it lists. */
 export interface CatalogHead {
   readonly position: number;
-  /** The id of the segment at that position. Null: there is none, or a checkpoint is being loaded. */
+  /** The id of the segment at that position, or null if there is none or a checkpoint is being loaded. */
   readonly segment: string | null;
   readonly entries: number;
-  /** These two leave out the condemned blobs. */
+  /** The number of blobs that are not condemned. */
   readonly blobs: number;
+  /** The total size of the blobs that are not condemned. */
   readonly bytes: number;
   readonly damagedBlobs: number;
   /** The sum of the checksums of all entries. LevelDB skips damaged parts of its log, which leaves outdated rows. */
@@ -48,8 +49,9 @@ const SCAN_ROWS = 1024;
 const CHECKSUM_RANGE = 2 ** 32;
 
 /**
- * This member's copy of the list of blobs in the bucket. Its keys are those of the index of a disk: one row for each blob,
- * and one in the order of the last use for each blob that is not condemned. Calls that change it must not overlap.
+ * This member's copy of the list of blobs in the bucket. Its keys are those of the index of a disk: one row for each
+ * blob, and one in the order of the last use for each blob that is not condemned. Calls that change it must not
+ * overlap.
  */
 export class Catalog {
   readonly #table: CatalogTable;
@@ -66,7 +68,10 @@ export class Catalog {
     return this.#head;
   }
 
-  /** Grows whenever the catalog is emptied. A look-up that overlaps with that proves nothing. */
+  /**
+   * The number of times that the catalog has been emptied. The result of a look-up is unreliable if this changed
+   * meanwhile.
+   */
   get clearings(): number {
     return this.#clearings;
   }
@@ -78,15 +83,15 @@ export class Catalog {
 
   /** Reads the head from the disk, where a write that seemed to fail may have arrived. */
   async readHead(): Promise<CatalogHead> {
-    return await this.#checking(async () => {
+    return await this.#watchForDamage(async () => {
       const [value] = await this.#table.getMany([HEAD_KEY]);
       return (this.#head = value === undefined ? EMPTY : decodeHead(value));
     });
   }
 
-  /** Null for each blob that the catalog does not have. */
+  /** Returns the entry of each blob, or null for a blob that the catalog does not have. */
   async find(names: readonly BlobName[]): Promise<readonly (CatalogEntry | null)[]> {
-    return await this.#checking(async () => {
+    return await this.#watchForDamage(async () => {
       const keys = names.map(blobKey);
       const values = await this.#table.getMany(keys);
       return names.map((name, at) => {
@@ -118,10 +123,10 @@ export class Catalog {
     this.#isDamaged = false;
   }
 
-  /** As `BlobIndex.leastUsed`, for the blobs that are not condemned. */
+  /** Returns a page of the blobs that are not condemned, in the order of their last use: see `BlobIndex.leastUsed`. */
   async leastUsed({ limit, after, from = 0, where = () => true }: UseQuery): Promise<UsePage> {
     const start = after === null ? { gte: usesAt(from) } : { gt: useKey(after.name, after.lastUse) };
-    return await this.#checking(async () => {
+    return await this.#watchForDamage(async () => {
       const examined: UsedBlob[] = [];
       for await (const page of this.#table.pages({ ...start, lt: Buffer.of(LETTERS.use + 1) }, limit)) {
         examined.push(...page.slice(0, limit - examined.length).map(([key, value]) => decodeUse(key, value)));
@@ -132,8 +137,8 @@ export class Catalog {
   }
 
   /**
-   * All entries as they were at one moment, in at least one page. The iteration ends normally only if no entry was
-   * missing, outdated or damaged.
+   * Yields all entries as they were at one moment, in at least one page. The iteration ends normally only if no entry
+   * was missing, outdated or damaged.
    */
   async *scan(): AsyncGenerator<CatalogPage, void> {
     let head = EMPTY;
@@ -161,7 +166,10 @@ export class Catalog {
     }
   }
 
-  /** Reads all entries, because a look-up cannot notice that one is lost. @throws Fault `corrupt` */
+  /**
+   * Verifies the catalog by reading all entries, because a look-up cannot notice that an entry is lost.
+   * @throws Fault `corrupt`
+   */
   async verify(): Promise<void> {
     for await (const _ of this.scan());
   }
@@ -183,14 +191,14 @@ export class Catalog {
       entry.after = applyChange(entry.after, change, segment);
     }
     const effective = [...changed.values()].filter(({ before, after }) => before !== after);
-    const head = { ...effective.reduce(counting, this.#head), ...progress };
+    const head = { ...effective.reduce(headAfterChange, this.#head), ...progress };
     const writes = [...effective.flatMap(writesOf), put(HEAD_KEY, encodeRow(HEAD_KEY, [head]))];
-    await this.#checking(() => this.#table.write(writes));
+    await this.#watchForDamage(() => this.#table.write(writes));
     this.#head = head;
     return effective;
   }
 
-  async #checking<Result>(call: () => Promise<Result>): Promise<Result> {
+  async #watchForDamage<Result>(call: () => Promise<Result>): Promise<Result> {
     try {
       return await call();
     } catch (error) {
@@ -204,7 +212,7 @@ export class Catalog {
   }
 }
 
-function counting(head: CatalogHead, { before, after }: EntryChange): CatalogHead {
+function headAfterChange(head: CatalogHead, { before, after }: EntryChange): CatalogHead {
   const difference = (amountOf: (entry: CatalogEntry) => number): number =>
     (after === null ? 0 : amountOf(after)) - (before === null ? 0 : amountOf(before));
   return {

@@ -6,12 +6,17 @@ import { S3Target } from '../../platform/object-storage/s3-target.ts';
 import type { Target } from '../../platform/object-storage/target.ts';
 import type { BucketSettings } from '../api/bucket.ts';
 
-/** Clients wait for reads, and uploads are repeated by the next sweep, so a request is repeated only for some seconds. */
+/**
+ * Clients wait for reads, and uploads are repeated by the next sweep, so a request is repeated only for some seconds.
+ */
 const RETRIES: S3Retries = { count: 4, minMs: 100, maxMs: 2000 };
-/** The blob thread hashes a whole part at once, and serves nobody meanwhile. */
+/** Parts are small because the blob thread hashes a whole part at once, and serves no request meanwhile. */
 const PART_BYTES = 8 * 1024 * 1024;
 
-/** Does not access the bucket yet. @throws Rejection `invalidRequest` */
+/**
+ * Creates a client for the bucket, without sending a request.
+ * @throws Rejection `invalidRequest`
+ */
 export async function connectBucket({ address, env }: Pick<BucketSettings, 'address' | 'env'>): Promise<Target> {
   const parsed = address.startsWith('s3://') ? parseS3Address(address) : null;
   if (parsed === null) throw new Rejection('invalidRequest', 'a bucket is named as s3://BUCKET/PREFIX');

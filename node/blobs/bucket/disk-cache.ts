@@ -24,11 +24,11 @@ export interface DiskCacheDependencies {
   readonly journal: Pick<Journal, 'findCurrent' | 'settledPosition'>;
   readonly objects: Pick<BucketObjects, 'isPrefixLost'>;
   readonly observations: Observations;
-  /** Has the blobs of the disk uploaded without the usual delay. */
+  /** Requests an upload of the disk's blobs without the usual delay. */
   readonly hurryUploads: () => void;
-  /** Has all blobs of the disk compared with the catalog, and not only the new ones. */
+  /** Requests a comparison of all blobs of the disk with the catalog, instead of only the new ones. */
   readonly sweepAll: () => void;
-  /** Null unless the latest uploads have failed. */
+  /** Returns the failure of the latest uploads, or null if they succeeded. */
   readonly uploadFailure: () => BucketFailure | null;
   /** Aborts when the member stops. */
   readonly signal: AbortSignal;
@@ -40,21 +40,25 @@ export interface DiskCacheDependencies {
 }
 
 const POLL_MS = 50;
-/** A blob that takes a larger part of the disk is not copied to it, because it would displace too many others. */
+/** A blob that exceeds this fraction of the disk is not copied to it, because it would displace too many others. */
 const CACHED_BLOB_PART = 1 / 8;
 
-/** A member's disk as a cache of the bucket: blobs that were read enter it, and those that the bucket keeps leave it. */
+/**
+ * A member's disk as a cache of the bucket: blobs that were read enter it, and those that the bucket keeps leave it.
+ */
 export class DiskCache {
   readonly #dependencies: DiskCacheDependencies;
   readonly #limits: BlobLimits;
   readonly #filling = new Set<Promise<unknown>>();
   /** The copies that wait for the readers of large blobs. */
   readonly #copies = new Set<PassThrough>();
-  /** The memory that the copies on their way to the disk may use. */
+  /** The number of bytes of memory that are reserved for the copies on their way to the disk. */
   #fillingBytes = 0;
-  /** After a search that freed nothing, no other is made before this time, unless the catalog has changed. */
+  /**
+   * After a search that freed nothing, no other search is made before `until`, unless the settled position has changed.
+   */
   #paused = { until: Number.NEGATIVE_INFINITY, position: 0 };
-  /** Puts wait for room one after another. When one has waited in vain, those behind it fail at once until this time. */
+  /** Puts wait for room one after another. After one has waited in vain, the next puts fail at once until this time. */
   #refusingUntil = Number.NEGATIVE_INFINITY;
   #evicted = 0;
 
@@ -63,14 +67,14 @@ export class DiskCache {
     this.#limits = limits;
   }
 
-  /** The blobs that have left the disk to make room, since the start. */
+  /** The number of blobs that have left the disk to make room since the start. */
   get evicted(): number {
     return this.#evicted;
   }
 
   /**
-   * As `Eviction.free`, but only blobs that the bucket keeps are removed, the least recently used first. If they are too
-   * few, the call waits a while for uploads.
+   * Frees space in place of `Eviction.free`, and returns the number of bytes freed. Only blobs that the bucket keeps
+   * are removed, the least recently used first. If there are too few of them, the call waits a while for uploads.
    * @throws Fault `bucketUnavailable` if the space for blobs stays full of content that the bucket lacks
    */
   async free({ bytes, least, isOnDisk = false }: Shortage): Promise<number> {
@@ -82,7 +86,7 @@ export class DiskCache {
     const enough = isOnDisk ? least : 1;
     if (freed < enough && mayWait) freed += await this.#waitForUploads({ bytes: bytes - freed, least: enough - freed });
     if (freed > 0 || isOnDisk || local.index.bytes === 0) return freed;
-    // The message reaches teams, and that of the failure may name the bucket and its endpoint.
+    // This message reaches teams, so it omits the failure's own message, which may name the bucket and its endpoint.
     const why = uploadFailure() === null ? 'the uploads are slower than the writes' : 'the uploads have failed';
     const full = 'the space for blobs of a member (--blob-space) is full of content that has not reached the bucket';
     throw new Fault('bucketUnavailable', `${full}: ${why}`);
@@ -122,7 +126,7 @@ export class DiskCache {
     }
   }
 
-  /** Passes on all bytes of a large blob, and copies them to the disk as long as it keeps up with the reader. */
+  /** Forwards all bytes of a large blob, and copies them to the disk as long as the disk keeps up with the reader. */
   async *keeping<Bytes extends Uint8Array>(
     entry: CatalogEntry,
     stream: AsyncIterable<Bytes>,
@@ -154,7 +158,10 @@ export class DiskCache {
     await Promise.all(this.#filling);
   }
 
-  /** @returns false if too many copies are on their way, so that this one is not made */
+  /**
+   * Starts a copy to the disk in the background. Returns false, and starts none, if the member is stopping or too many
+   * copies are in progress.
+   */
   #fill(memory: number, store: () => Promise<unknown>): boolean {
     if (this.#dependencies.signal.aborted || this.#fillingBytes + memory > this.#limits.bucketFillBytes) return false;
     this.#fillingBytes += memory;
@@ -170,7 +177,7 @@ export class DiskCache {
     return true;
   }
 
-  /** @returns the bytes freed */
+  /** Hurries the uploads, and removes blobs as they reach the bucket. Returns the number of bytes freed. */
   async #waitForUploads({ bytes, least }: Shortage): Promise<number> {
     const { hurryUploads, sweepAll, uploadFailure, signal, clock } = this.#dependencies;
     const until = clock() + this.#limits.bucketRoomMs;

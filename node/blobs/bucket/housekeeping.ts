@@ -24,7 +24,7 @@ export interface HousekeepingDependencies {
 }
 
 const REQUESTS_AT_ONCE = 8;
-/** A pack is rewritten once less than this part of it is in use. */
+/** A pack is rewritten once less than this fraction of it is in use. */
 const SPARSE_PART = 1 / 2;
 
 /** Frees the space of what the catalog no longer lists, and keeps the journal short. Only the leader does this. */
@@ -48,7 +48,8 @@ export class Housekeeping {
   }
 
   /**
-   * Deletes the objects that nothing refers to, reports those that are missing, and moves the blobs out of sparse packs.
+   * Deletes the objects that nothing refers to, reports those that are missing, and moves the blobs out of sparse
+   * packs.
    *
    * This is safe for a former leader too. The state refuses new references to objects of old rounds, so an old object
    * that the journal does not refer to at one moment is never referred to again.
@@ -59,7 +60,8 @@ export class Housekeeping {
     const { bucketUploadMs, bucketRepackedPacks } = this.#limits;
     const closedBefore = view.round - bucketUploadMs;
     const usedBytes = new Map<string, number>();
-    // The objects with blobs that clients rely on. Each leaves this set when the bucket lists it.
+    // This set begins with all objects that hold blobs on which clients rely. An object leaves it when the bucket lists
+    // it.
     const unlisted = new Set<string>();
     for await (const { entries } of this.#scanAfter(view)) {
       for (const { object, size, isDamaged } of entries) {
@@ -88,7 +90,10 @@ export class Housekeeping {
     await objects.removeUnfinished(closedBefore);
   }
 
-  /** No new member could load a journal whose objects are missing, but this member still has the whole catalog. */
+  /**
+   * Replaces a journal whose objects are missing by a checkpoint. No new member could load that journal, but this
+   * member still has the whole catalog.
+   */
   async #replaceJournal(round: Timestamp): Promise<void> {
     const { log, objects, logger } = this.#dependencies;
     logger.warn('the bucket does not list all objects of its catalog, so they are written again');
@@ -122,7 +127,10 @@ export class Housekeeping {
     });
   }
 
-  /** Members may still have copies of the blobs, and would give them up if the catalog did not know of the loss. */
+  /**
+   * Marks the blobs of missing objects as damaged. Members may still have copies of them, and would remove those if the
+   * catalog did not record the loss.
+   */
   async #reportMissing(unlisted: ReadonlySet<string>, view: JournalView): Promise<void> {
     const { objects, journal, logger } = this.#dependencies;
     const missing = new Set<string>();
@@ -141,7 +149,10 @@ export class Housekeeping {
     await journal.append(checks, view.round);
   }
 
-  /** The entries of whole objects, in the order of the objects, until there are about `bucketRepackedBlobs`. */
+  /**
+   * Returns the entries of these objects, grouped by object. Whole objects are left out to stay within
+   * `bucketRepackedBlobs`.
+   */
   async #entriesIn(ids: ReadonlySet<string>, view: JournalView): Promise<readonly CatalogEntry[]> {
     const found = new Map(ids.values().map((id) => [id, [] as CatalogEntry[]]));
     let count = 0;
@@ -157,11 +168,11 @@ export class Housekeeping {
     return [...found.values()].flat();
   }
 
-  /** The emptied packs are deleted in the next round. */
+  /** Moves blobs into new packs. The emptied packs are deleted in the next round. */
   async #repack(entries: readonly CatalogEntry[], round: Timestamp): Promise<void> {
     const { objects, journal, reader } = this.#dependencies;
     const limits = { batchBytes: this.#limits.bucketPackBytes, batchBlobs: this.#limits.bucketSegmentChanges };
-    // A large blob fills its object, unless somebody has replaced that.
+    // A large blob fills its object, which can only seem sparse if another program has replaced it.
     const small = entries.filter(({ checksums }) => checksums === null);
     for (const batch of inBatches(small, ({ size }) => size, limits)) {
       const packed = await writePack(objects, round, await reader.readFromPacks(batch));
@@ -172,7 +183,10 @@ export class Housekeeping {
     }
   }
 
-  /** Scans a catalog that has all segments of the view. One that is being loaded again would make objects look unused. */
+  /**
+   * Scans a catalog that has all segments of the view. The scan fails if the catalog is being loaded again, because
+   * objects would then look unused.
+   */
   async *#scanAfter({ segments, checkpoint }: JournalView): AsyncGenerator<CatalogPage, void> {
     const { catalog, journal } = this.#dependencies;
     const position = segments.at(-1)?.position ?? checkpoint?.position ?? 0;

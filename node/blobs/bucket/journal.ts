@@ -30,26 +30,33 @@ export interface JournalDependencies {
 
 type Entries = readonly (CatalogEntry | null)[];
 
-/** A look-up that meets a damaged catalog is repeated once that is loaded again. */
+/**
+ * The number of attempts at a look-up. A look-up that meets a damaged catalog is repeated once the catalog is reloaded.
+ */
 const LOOK_UP_TRIES = 3;
 /** How long the other members may take to send a segment, before the bucket is asked. */
 const MEMBERS_MS = 1000;
-/** A new member loads thousands of segments, and would otherwise wait for each answer of the bucket in turn. */
+/** Segments are fetched concurrently, because a new member loads thousands of them. */
 const SEGMENTS_AT_ONCE = 16;
 
 /**
  * Keeps this member's catalog in step with the journal in the replicated state, and appends to that journal.
  *
- * A member must not call a blob absent that another one has just removed from its disk. So a blob may leave a disk only
- * `bucketSettleMs` after that member has applied its entry, and a catalog counts as current only for half of that time
- * after it was compared with the state.
+ * A member must not report a blob as absent that another member has just removed from its disk. A member therefore
+ * removes a blob only `bucketSettleMs` after it has applied the blob's entry, and a catalog counts as current for only
+ * half of that time after it was compared with the state.
  */
 export class Journal {
   readonly #dependencies: JournalDependencies;
   readonly #limits: BlobLimits;
-  /** A caller never joins a comparison that has begun, because that one may miss what the caller has committed. */
+  /**
+   * Batches the comparisons with the state. A caller never joins a comparison that has begun, because it may miss what
+   * the caller has committed.
+   */
   readonly #catchingUp = new Batcher<null, JournalView>(() => this.#follow());
-  /** Other members get the latest segments from here, which saves requests and works while the bucket does not. */
+  /**
+   * The latest segments. Other members fetch them from here, which saves requests and works while the bucket is down.
+   */
   readonly #recent: LRUCache<string, Uint8Array>;
   /** The positions that are not settled yet, oldest first, with the time at which the catalog reached them. */
   readonly #unsettled: { readonly position: number; readonly at: number }[] = [];
@@ -69,7 +76,7 @@ export class Journal {
     return this.#round;
   }
 
-  /** No member can call a blob absent whose entry has at most this position. */
+  /** The highest settled position. No member can report a blob as absent if its entry has at most this position. */
   get settledPosition(): number {
     const until = this.#dependencies.clock() - this.#limits.bucketSettleMs;
     for (let first = this.#unsettled[0]; first !== undefined && first.at <= until; first = this.#unsettled[0]) {
@@ -93,13 +100,16 @@ export class Journal {
     await this.#catchingUp.settled();
   }
 
-  /** Like `Catalog.find`, which needs no leader. Only a damaged catalog makes the call wait. @throws as `findCurrent` */
+  /**
+   * Looks up blobs in the catalog as it is, which needs no leader. Only a damaged catalog makes the call wait.
+   * @throws as `findCurrent`
+   */
   async findKnown(names: readonly BlobName[]): Promise<Entries> {
     return (await this.#findUnlessDamaged(names)) ?? (await this.findCurrent(names));
   }
 
   /**
-   * Like `Catalog.find`, but a blob that had left any disk before the call is certainly found.
+   * Looks up blobs in a catalog that is recent enough to list every blob that had left any disk before the call.
    * @throws Fault `bucketUnavailable` if the catalog cannot be brought up to date soon; the Faults of `BucketLog.read`
    */
   async findCurrent(names: readonly BlobName[]): Promise<Entries> {
@@ -109,12 +119,15 @@ export class Journal {
     return (isCurrent ? await this.#findUnlessDamaged(names) : null) ?? (await this.findLatest(names));
   }
 
-  /** Like `findCurrent`, with every change that was committed before the call. */
+  /**
+   * Looks up blobs after applying every change that was committed before the call.
+   * @throws as `findCurrent`
+   */
   async findLatest(names: readonly BlobName[]): Promise<Entries> {
     const { catalog } = this.#dependencies;
     for (let tries = 0; tries < LOOK_UP_TRIES; tries += 1) {
       const view = await withTimeout(this.catchUp(), this.#limits.bucketAnswerMs).catch((error: unknown) => {
-        // Callers take a Rejection as an answer about their blob.
+        // Callers would mistake a Rejection for an answer about their blob.
         if (!(error instanceof Rejection)) throw error;
         throw new Fault('bucketUnavailable', `the journal of the bucket cannot be read: ${error.message}`);
       });
@@ -127,7 +140,7 @@ export class Journal {
 
   /**
    * Commits changes, and applies them to this member's catalog.
-   * @param round the one with which the objects were written that the changes refer to
+   * @param round the round in which the objects that the changes refer to were written
    */
   async append(changes: readonly CatalogChange[], round: Timestamp): Promise<void> {
     const { objects, log } = this.#dependencies;
@@ -141,7 +154,7 @@ export class Journal {
     await this.catchUp();
   }
 
-  /** Null if the catalog is damaged, or was emptied during the look-up. */
+  /** Looks up blobs, or returns null if the catalog is damaged or was emptied during the look-up. */
   async #findUnlessDamaged(names: readonly BlobName[]): Promise<Entries | null> {
     const { catalog } = this.#dependencies;
     const { clearings } = catalog;
@@ -254,7 +267,10 @@ export class Journal {
   }
 }
 
-/** Whether the journal continues from a catalog. It does not after a later checkpoint, or in another history. */
+/**
+ * Returns whether the journal continues from the head of a catalog. It does not if a later checkpoint has replaced that
+ * position, or if the catalog belongs to another history.
+ */
 function continues({ checkpoint, segments }: JournalView, { position, segment, entries }: CatalogHead): boolean {
   if (position === 0) return checkpoint === null && entries === 0;
   if (position === checkpoint?.position) return segment === checkpoint.segment;

@@ -24,7 +24,7 @@ interface Run {
 /**
  * Signs addresses that give access to these files and to nothing else. A pack also has the blobs of other projects, so
  * the address of a run is valid only for its range.
- * @param files without duplicates
+ * @param files must not contain duplicates
  * @throws Fault
  */
 export async function locateFiles(

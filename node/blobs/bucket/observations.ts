@@ -5,8 +5,8 @@ import type { CatalogChange, CatalogEntry } from './catalog-format.ts';
 import { isNewUse } from './coverage.ts';
 
 /**
- * What reads have found out about blobs in the bucket, until the next segment of this member takes it. Nothing relies on
- * these changes, so they may be lost in a crash, and are dropped when too many wait.
+ * Collects what reads have found out about blobs in the bucket, until this member writes its next segment. Nothing
+ * relies on these changes, so they may be lost in a crash, and are dropped when too many are waiting.
  */
 export class Observations {
   readonly #limits: BlobLimits;
@@ -17,24 +17,29 @@ export class Observations {
     this.#limits = limits;
   }
 
-  /** Clients are told that a damaged blob exists until the catalog knows better, so a check must not wait. */
+  /**
+   * Whether the changes should be written without delay. A check is urgent because clients are told that a damaged blob
+   * exists until the catalog records the damage.
+   */
   get isUrgent(): boolean {
     return this.#hasChecks || this.#changes.size >= this.#limits.bucketObservations;
   }
 
-  /** @param lastUse milliseconds since the epoch */
+  /** Records a use of a blob at `lastUse`, in milliseconds since the epoch. */
   used(entry: CatalogEntry, lastUse: number): void {
     if (!isNewUse({ lastUse }, entry, this.#limits)) return;
     const account = entry.account === null ? null : buildCacheAccount(entry.account);
     this.#add({ kind: 'use', name: entry.name, lastUse, account });
   }
 
+  /** Records whether a read has found a blob damaged, if that differs from the catalog. */
   checked({ name, object, isDamaged: wasDamaged }: CatalogEntry, isDamaged: boolean): void {
     if (isDamaged === wasDamaged) return;
     this.#add({ kind: 'check', name, object, isDamaged });
     this.#hasChecks = true;
   }
 
+  /** Removes and returns all waiting changes. */
   take(): readonly CatalogChange[] {
     const changes = [...this.#changes.values()];
     this.#changes.clear();

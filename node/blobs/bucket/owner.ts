@@ -8,25 +8,32 @@ const OWNER_BYTES_MAX = 4096;
 
 const ownerSchema = z.object({ origin: z.string(), clusterId: z.string() });
 
-/** The fields are those of `BucketSettings`. */
+/** The cluster that owns a prefix. The fields have the same meaning as in `BucketSettings`. */
 export type Owner = Readonly<z.output<typeof ownerSchema>>;
 
 /**
- * Makes a cluster the owner of a prefix that has none, or whose owner has the same origin, as after a recovery. It is safe
- * to repeat.
+ * Makes a cluster the owner of a prefix that has none, or whose owner has the same origin, as after a recovery. It is
+ * safe to repeat.
  * @throws Rejection `conflict`; the errors of the target
  */
 export async function claimPrefix(target: Target, { origin, clusterId }: Owner): Promise<void> {
   const bytes = Buffer.from(`${JSON.stringify({ origin, clusterId })}\n`);
-  // Some services ignore the condition of `create`, so an owner is looked for first.
-  const found = (await readOwner(target)) ?? ((await target.create(OWNER_KEY, bytes)) ? null : await readOwner(target));
+  // Some services ignore the condition of `create`, so the owner is read first.
+  let found = await readOwner(target);
+  if (found === null) {
+    const isCreated = await target.create(OWNER_KEY, bytes);
+    if (!isCreated) found = await readOwner(target);
+  }
   if (found !== null && found.origin !== origin)
     throw new Rejection('conflict', `${target.name} belongs to the cluster ${found.clusterId}: choose another prefix`);
   // This write also shows that changed credentials may write.
   if (found !== null) await target.put(OWNER_KEY, bytes);
 }
 
-/** Null if the prefix has no owner. @throws Rejection `conflict` if the object names none; the errors of the target */
+/**
+ * Returns the owner of a prefix, or null if it has none.
+ * @throws Rejection `conflict` if the owner's object is not valid; the errors of the target
+ */
 export async function readOwner(target: Target): Promise<Owner | null> {
   const damaged = (): Rejection =>
     new Rejection('conflict', `${OWNER_KEY} in ${target.name} is damaged, or was not written by Quorate`);

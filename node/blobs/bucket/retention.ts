@@ -17,21 +17,21 @@ export interface RetentionDependencies extends Pick<EvictionDependencies, 'quota
   readonly needed: EvictionDependencies['needed'] & Pick<NeededBlobs, 'isReferenced' | 'unknownContent'>;
   readonly catalog: Catalog;
   readonly journal: Pick<Journal, 'append' | 'round'>;
-  /** The most bytes that the blobs in the bucket may have. */
+  /** Returns the maximum total size of the blobs in the bucket. */
   readonly spaceBytes: () => number;
 }
 
 /**
- * Decides which blobs leave the bucket. A blob is first condemned, and dropped from the catalog `bucketGraceMs` later if
- * nothing has used or needed it meanwhile. So a client that was just told that the blob exists can still submit its job,
- * and a running backup can still read it.
+ * Decides which blobs leave the bucket. A blob is first condemned, and dropped from the catalog `bucketGraceMs` later
+ * if nothing has used or needed it meanwhile. So a client that was just told that the blob exists can still submit its
+ * job, and a running backup can still read it.
  */
 export class Retention {
   readonly #dependencies: RetentionDependencies;
   readonly #limits: BlobLimits;
-  /** The rule for space, as on a disk, for a bucket that is over its limit. */
+  /** Applies the same rule for space as on a disk when the bucket is over its limit. */
   readonly #eviction: Eviction;
-  /** Counts for reports, which any member may make at any time. */
+  /** Measures the usage for reports, which any member may make at any time. */
   readonly #surveyor: Surveyor;
   /** The decisions that are not in the journal yet, by blob. */
   readonly #decided = new Map<string, CatalogChange>();
@@ -54,15 +54,17 @@ export class Retention {
     );
   }
 
-  /** What the blobs in the bucket are used for. Null while the needed blobs are unknown. */
+  /** Returns what the blobs in the bucket are used for, or null while the needed blobs are unknown. */
   async usage(): Promise<SpaceUsage | null> {
     return (await this.#surveyor.current())?.usage ?? null;
   }
 
-  /** Calls must not overlap, and the needed blobs must be those of the committed state. */
+  /**
+   * Runs one round of collection. Calls must not overlap, and the needed blobs must be those of the committed state.
+   */
   async collect(round: Timestamp): Promise<void> {
     const { needed, now } = this.#dependencies;
-    // Rounds never go back, so one that a wrong clock has begun does not tell the time.
+    // Rounds never move backwards, so a round that was begun with a wrong clock may lie in the future.
     const time = Math.min(round, now());
     needed.forgetStale();
     // The disks no longer apply the rule for space, and a bucket with room would never apply it either.
@@ -80,7 +82,9 @@ export class Retention {
     await Promise.all([this.#eviction.stop(), this.#surveyor.stop()]);
   }
 
-  /** Saves the blobs that are needed after all or that a wrong clock has condemned, and drops those whose grace is over. */
+  /**
+   * Saves the blobs that are needed after all or that a wrong clock has condemned, and drops those whose grace is over.
+   */
   async #settleCondemned(time: Timestamp): Promise<void> {
     const { catalog, needed } = this.#dependencies;
     const { bucketGraceMs, bucketUseEveryMs } = this.#limits;
@@ -112,7 +116,10 @@ export class Retention {
     await this.#commit();
   }
 
-  /** The blobs to which nothing refers. A share or quota decides only what gives way in a full bucket, so none applies. */
+  /**
+   * Returns the blobs to which nothing refers. Shares and quotas do not apply here, because they only decide what gives
+   * way in a full bucket.
+   */
   async #unreferenced(blobs: readonly UsedBlob[]): Promise<readonly UsedBlob[]> {
     if (blobs.length === 0) return [];
     await this.#markNeeded();
@@ -123,8 +130,9 @@ export class Retention {
   }
 
   /**
-   * The top-level projects that need a folder whose content may become known again. An operator can bring a damaged object
-   * back, and the files of its folders must still exist then. A folder that the catalog does not list is lost for good.
+   * Returns the top-level projects that need a folder whose content may become known again. An operator can restore a
+   * damaged object, and the files of its folders must still exist then. A folder that the catalog does not list is
+   * permanently lost.
    */
   async #projectsWithUnknownNeeds(): Promise<ReadonlySet<string>> {
     const { catalog, needed } = this.#dependencies;
@@ -151,7 +159,7 @@ export class Retention {
     throw new Fault('blobUnavailable', 'nothing is deleted from the bucket while it is unknown what is still needed');
   }
 
-  /** @returns false if the blob is gone or already condemned */
+  /** Condemns a blob. Returns false if it is gone or already condemned. */
   async #condemn(name: BlobName): Promise<boolean> {
     const [entry = null] = await this.#dependencies.catalog.find([name]);
     if (entry === null || entry.condemnedAt !== null || this.#decided.has(formatName(name))) return false;
@@ -171,7 +179,10 @@ export class Retention {
   }
 }
 
-/** The catalog in the place of the index of a disk. @param beforePage is awaited before each page is read */
+/**
+ * Adapts the catalog to the interface of a disk's index.
+ * @param beforePage is awaited before each page is read
+ */
 function indexOf(catalog: Catalog, beforePage: () => Promise<void>): EvictionDependencies['index'] {
   return {
     get blobs() {

@@ -32,11 +32,14 @@ export interface UploaderDependencies {
 }
 
 export interface SweepOptions {
-  /** `changed`: only the blobs that were stored or used since the last sweep, and those that it has left. */
+  /**
+   * The blobs to examine. `changed` selects only those that were stored or used since the last sweep, and those that it
+   * left to other members.
+   */
   readonly blobs: 'all' | 'changed';
   /** A blob that was left to another member for this long is uploaded by this one. */
   readonly takeOverMs: number;
-  /** The blobs of about this many bytes are committed together. */
+  /** The approximate total size of the blobs that are committed together. */
   readonly batchBytes: number;
   /** Called after each full batch, because a sweep can take hours. */
   readonly onProgress: () => void;
@@ -51,17 +54,17 @@ interface Batch {
   bytes: number;
 }
 
-/** A row may enter the index this long after the time that it has as its last use. */
+/** A row may enter the index up to this long after the time that it records as its last use. */
 const LATE_ROW_MS = 5000;
 
 /**
- * Brings the blobs of this member's disk into the bucket. The index of the disk is the only list of what is left to do: a
- * blob is due if the catalog does not cover it, so a crash at any moment loses nothing.
+ * Uploads the blobs of this member's disk to the bucket. The index of the disk is the only list of what is left to do:
+ * a blob is due if the catalog does not cover it, so a crash at any moment loses nothing.
  */
 export class Uploader {
   readonly #dependencies: UploaderDependencies;
   readonly #limits: BlobLimits;
-  /** No blob with an earlier last use is due. */
+  /** The last use from which the next sweep starts. No blob with an earlier last use is due. */
   #from = 0;
   /** The blobs that were left to the member that ranks first, each with the end of the sweep that first left it. */
   #leftSince = new Map<string, number>();
@@ -71,7 +74,10 @@ export class Uploader {
     this.#limits = limits;
   }
 
-  /** Calls must not overlap. @returns whether no blob was left to another member */
+  /**
+   * Uploads the blobs that are due. Calls must not overlap.
+   * @returns true if no blob was left to another member
+   */
   async sweep({ blobs, takeOverMs, batchBytes, onProgress, giveWay }: SweepOptions): Promise<boolean> {
     const { local, ranksFirst, clock, now } = this.#dependencies;
     const takeOverBefore = clock() - takeOverMs;
@@ -108,7 +114,7 @@ export class Uploader {
     return left.size === 0;
   }
 
-  /** Adds the new uses of blobs that the bucket has to the batch. @returns the blobs that it lacks */
+  /** Returns the blobs that the bucket lacks, and adds the new uses of the other blobs to the batch. */
   async #findDue(blobs: readonly UsedBlob[], batch: Batch): Promise<readonly UsedBlob[]> {
     const { local, journal, now } = this.#dependencies;
     if (blobs.length === 0) return [];
@@ -155,7 +161,7 @@ export class Uploader {
     await journal.append(changes, round);
   }
 
-  /** Leaves out the blobs that are gone or damaged. */
+  /** Reads small blobs from the disk, and leaves out those that are gone or damaged. */
   async #readSmall(blobs: readonly UsedBlob[]): Promise<readonly (UsedBlob & { readonly bytes: Uint8Array })[]> {
     const short = await this.#dependencies.local.readManyUnused(blobs.map(({ name }) => name));
     const read: (UsedBlob & { readonly bytes: Uint8Array })[] = [];
@@ -179,7 +185,10 @@ export class Uploader {
     );
   }
 
-  /** Null if the blob is gone or damaged. Another member has a copy then, and uploads that. */
+  /**
+   * Passes the verified content of a blob to `use`. Returns null if the blob is gone or damaged, in which case another
+   * member uploads its copy.
+   */
   async #withContent<Result>(
     { name }: UsedBlob,
     use: (content: AsyncIterable<Uint8Array>) => Promise<Result>,

@@ -13,9 +13,8 @@ export function checksumOf(block: Uint8Array): Buffer {
 }
 
 /**
- * Stores blobs of at most `BLOCK_BYTES` as one object.
- * @param blobs with verified bytes
- * @returns each blob with its location
+ * Stores blobs of at most `BLOCK_BYTES` as one object, and returns each with its location. Their bytes must already be
+ * verified.
  */
 export async function writePack<Blob extends { readonly bytes: Uint8Array }>(
   objects: Pick<BucketObjects, 'put'>,
