@@ -6,8 +6,8 @@ interface BatchLimits {
 }
 
 /**
- * Collects small blobs, or the files that have their bytes, for one read or write. They share its syncs, and its round
- * trips to other machines.
+ * Collects small blobs, or the files that contain them, for one read or write. The items of a batch share its syncs and
+ * its round trips to other machines.
  */
 export class BlobBatch<Item> {
   items: Item[] = [];
@@ -18,7 +18,9 @@ export class BlobBatch<Item> {
     this.#limits = limits;
   }
 
-  /** @returns the items so far if this one does not fit, and begins the next batch with it */
+  /**
+   * Adds an item. If it does not fit, it begins the next batch, and the full batch is returned; otherwise returns null.
+   */
   add(item: Item, size: number): Item[] | null {
     const { batchBlobs, batchBytes } = this.#limits;
     const isFull = this.items.length === batchBlobs || (this.#bytes + size > batchBytes && this.items.length > 0);

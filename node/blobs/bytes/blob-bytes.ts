@@ -8,15 +8,15 @@ import { WriteBehind } from './write-behind.ts';
 
 export interface ByteRange {
   readonly start: number;
-  /** Exclusive. */
+  /** The offset after the last byte. */
   readonly end: number;
 }
 
-/** Ranges are clamped to the size of their blob. */
+/** The range that selects a whole blob, because ranges are clamped to the size of their blob. */
 export const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
 /**
- * Reads the whole source and checks its hash.
+ * Reads the whole source, passes each chunk to `onChunk` with the size so far, and checks the hash.
  * @returns the size in bytes
  * @throws Rejection `hashMismatch`, `tooLarge`
  */
@@ -24,7 +24,7 @@ export async function consume(
   name: BlobName,
   source: AsyncIterable<Uint8Array>,
   limits: BlobLimits,
-  take: (bytes: Uint8Array, size: number) => Promise<void>,
+  onChunk: (bytes: Uint8Array, size: number) => Promise<void>,
 ): Promise<number> {
   const hash = await blobHash(name.function);
   let size = 0;
@@ -32,13 +32,13 @@ export async function consume(
     size += chunk.length;
     if (size > limits.blobBytes) throw tooLarge(limits);
     hash.update(chunk);
-    await take(chunk, size);
+    await onChunk(chunk, size);
   }
   if (hash.digest() === name.hash) return size;
   throw wrongHash(name);
 }
 
-/** All bytes of a source that is known to be short. A single chunk is returned without a copy. */
+/** Returns all bytes of a source that is known to be short. A single chunk is returned without a copy. */
 export async function concat<Bytes extends Uint8Array>(
   source: AsyncIterable<Bytes>,
 ): Promise<Bytes | Uint8Array<ArrayBuffer>> {
@@ -47,7 +47,11 @@ export async function concat<Bytes extends Uint8Array>(
   return chunks.length === 1 && first !== undefined ? first : new Uint8Array(Buffer.concat(chunks));
 }
 
-/** The bytes of a small blob. @param size the announced size in bytes @throws Rejection `hashMismatch` */
+/**
+ * Reads a small blob into memory and verifies it.
+ * @param size the announced size in bytes
+ * @throws Rejection `hashMismatch`
+ */
 export async function gather<Bytes extends Uint8Array>(
   name: BlobName,
   source: AsyncIterable<Bytes>,
@@ -59,7 +63,11 @@ export async function gather<Bytes extends Uint8Array>(
   throw wrongHash(name);
 }
 
-/** @param size the announced size in bytes @throws Rejection `hashMismatch` */
+/**
+ * Forwards a source, and fails if it has more bytes than announced.
+ * @param size the announced size in bytes
+ * @throws Rejection `hashMismatch`
+ */
 export async function* limitedTo<Bytes extends Uint8Array>(
   source: AsyncIterable<Bytes>,
   size: number,
@@ -122,7 +130,10 @@ export async function receive(
   }
 }
 
-/** @throws Rejection `invalidRequest` when the range is malformed or starts at or after the end of the blob */
+/**
+ * Returns the part of a range that lies within a blob of this size.
+ * @throws Rejection `invalidRequest` when the range is malformed or starts at or after the end of the blob
+ */
 export function clampRange({ start, end }: ByteRange, size: number): ByteRange {
   const isValid = Number.isSafeInteger(start) && Number.isSafeInteger(end) && start >= 0 && end >= start;
   if (!isValid || (start > 0 && start >= size)) {
@@ -132,8 +143,8 @@ export function clampRange({ start, end }: ByteRange, size: number): ByteRange {
 }
 
 /**
- * Opens the file when the first bytes are requested, so a stream that is never read holds no file descriptor, and
- * closes it when the stream ends or is abandoned.
+ * Streams a range of a file. The file is opened when the first bytes are requested, so a stream that is never read
+ * holds no file descriptor. It is closed when the stream ends or is abandoned.
  * @throws Fault `corrupt` when the file is missing or shorter than expected, `diskFailed`
  */
 export async function* readFile(

@@ -4,7 +4,7 @@ import type { BlobName, Digest, DigestFunction } from '../../../src/content/cas/
 /** Hashes a blob incrementally. */
 export interface BlobHash {
   update(bytes: Uint8Array): void;
-  /** Finishes the hash. @returns lower-case hexadecimal digits */
+  /** Finishes the hash, and returns it in lower-case hexadecimal digits. */
   digest(): string;
 }
 
@@ -12,14 +12,14 @@ export async function blobHash(digestFunction: DigestFunction): Promise<BlobHash
   return await HASHERS[digestFunction]();
 }
 
-/** Hashes bytes that are in memory; one hasher is reused for all calls. */
+/** Returns a function that hashes bytes in memory. One hasher is reused for all calls. */
 export async function digester(digestFunction: DigestFunction): Promise<(bytes: Uint8Array) => Digest> {
   const hasher = (shortHashers[digestFunction] ??= SHORT_HASHERS[digestFunction]());
   const hashOf = await hasher;
   return (bytes) => ({ function: digestFunction, hash: hashOf(bytes), size: bytes.length });
 }
 
-/** Whether the bytes of each blob match its name. */
+/** Returns for each blob whether its bytes match its name. */
 export async function areIntact(blobs: readonly { name: BlobName; bytes: Uint8Array }[]): Promise<boolean[]> {
   const digesters = new Map<DigestFunction, (bytes: Uint8Array) => Digest>();
   for (const { name } of blobs) {

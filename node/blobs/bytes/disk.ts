@@ -13,48 +13,50 @@ export interface Disk {
   /** Opens an existing file for writing at its end. */
   append(path: string): Promise<OpenFile>;
   /**
-   * Writes a small file synchronously and without syncing. That takes some ten microseconds, and many times as long
-   * when each step runs on another thread.
+   * Writes a small file synchronously, without making it durable. That takes tens of microseconds, and many times as
+   * long when each step runs on another thread.
    * @param by a temporary path on the same file system, so that the file appears complete
    */
   writeSmall(path: string, bytes: Uint8Array, by: string): void;
   /**
-   * Reads parts of a file synchronously, each into a buffer of its own, which is shorter where the file ends. Null when
-   * the file does not exist.
+   * Reads ranges of a file synchronously, each into a buffer of its own, which is shorter if the file ends early.
+   * Returns null if the file does not exist.
    */
   readSmall(path: string, ranges: readonly { start: number; end: number }[]): Uint8Array<ArrayBuffer>[] | null;
-  /** Opens a file for reading; null when it does not exist. */
+  /** Opens a file for reading, or returns null if it does not exist. */
   open(path: string): Promise<OpenFile | null>;
-  /** Null when the file does not exist. */
+  /** Returns the size of a file in bytes, or null if it does not exist. */
   size(path: string): Promise<number | null>;
   rename(from: string, to: string): Promise<void>;
   /**
-   * Creates a hard link. False where the file system does not support it, for example across devices, and for a file
-   * that already has more than one link, since it may be written through the other.
+   * Creates a hard link. Returns false if the file system does not support that, for example across devices. Also
+   * returns false for a file that already has several links, since it may be written through one of the others.
    */
   link(from: string, to: string): Promise<boolean>;
-  /** Succeeds when the file does not exist. */
+  /** Removes a file if it exists. */
   remove(path: string): Promise<void>;
   makeFolder(path: string): Promise<void>;
   /** Removes an empty folder. */
   removeFolder(path: string): Promise<void>;
   /** Makes creations, renames and removals in this folder durable. */
   syncFolder(path: string): Promise<void>;
-  /** Empty when the folder does not exist. */
+  /** Returns the entries of a folder, or none if it does not exist. */
   list(path: string): Promise<readonly Dirent[]>;
-  /** The space on the file system that holds the folder. */
+  /** Returns the space on the file system that holds the folder. */
   room(path: string): Promise<Room>;
-  /** The same, synchronously: some microseconds instead of many times that through another thread. */
+  /**
+   * Returns the same as `room` synchronously, which takes microseconds instead of many times that on another thread.
+   */
   roomNow(path: string): Room;
 }
 
 export interface OpenFile {
-  /** In bytes. */
+  /** The size in bytes at the time that the file was opened. */
   readonly size: number;
   write(bytes: Uint8Array): Promise<void>;
-  /** Like `write` for each part in turn, with fewer calls. */
+  /** Writes the parts in order, with fewer system calls than `write` would need. */
   writeAll(parts: readonly Uint8Array[]): Promise<void>;
-  /** Returns fewer bytes than requested at the end of the file. */
+  /** Reads `length` bytes at the offset `at`, or fewer at the end of the file. */
   read(length: number, at: number): Promise<Uint8Array<ArrayBuffer>>;
   sync(): Promise<void>;
   close(): Promise<void>;
@@ -62,12 +64,13 @@ export interface OpenFile {
 
 const FOLDER_MODE = 0o700;
 const FILE_MODE = 0o600;
-/**
- * Where a job's output was, there may be a FIFO by now; without O_NONBLOCK a thread would wait for its writer forever.
- */
+/** A job's output may have been replaced by a FIFO. Without O_NONBLOCK, a thread would wait for its writer forever. */
 const READ_ONLY = constants.O_RDONLY | constants.O_NONBLOCK;
 
-/** @param semaphore limits the number of concurrent operations */
+/**
+ * Returns the `Disk` that uses the real file system.
+ * @param semaphore limits the number of concurrent operations
+ */
 export function systemDisk(semaphore: Semaphore): Disk {
   const guarded = async <Result>(action: string, work: () => Promise<Result>): Promise<Result> => {
     try {
@@ -183,7 +186,7 @@ function openFile(handle: FileHandle, { size, path, guarded }: FileParts): OpenF
       }),
     read: (length, at) =>
       guarded(`reading ${path}`, async () => {
-        // Not from Node's buffer pool, because the whole ArrayBuffer is transferred to another thread.
+        // The buffer must not come from Node's pool, because the whole ArrayBuffer is transferred to another thread.
         const buffer = new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
         const { bytesRead } = await handle.read(buffer, 0, length, at);
         return bytesRead === length ? buffer : buffer.slice(0, bytesRead);
@@ -215,17 +218,19 @@ export class SyncedFile {
     this.#unsynced = 0;
     const earlier = this.#syncing;
     this.#syncing = earlier.then(() => this.#file.sync());
+    // The next write or sync awaits this promise, and reports its failure.
     this.#syncing.catch(ignore);
     await earlier;
   }
 
-  /** All bytes are durable afterwards, but a new directory entry is not. */
+  /** Makes all bytes durable, but not a new directory entry. */
   async sync(): Promise<void> {
     await this.#syncing;
     await this.#file.sync();
   }
 
   async close(): Promise<void> {
+    // The file must be closed even after a failed sync, which `write` and `sync` report.
     await this.#syncing.catch(ignore);
     await this.#file.close();
   }

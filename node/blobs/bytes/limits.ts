@@ -5,9 +5,9 @@ const MIB = 1024 * KIB;
 
 /** Internal limits of the blob store and its replication. Tests use other values for some. */
 export const BLOB_LIMITS = {
-  /** Maximum bytes of one blob; the only limit here that users see, besides those of uploads. */
+  /** The maximum size of one blob. Apart from the limits of uploads, this is the only limit here that users see. */
   blobBytes: LIMITS.blobBytes,
-  /** Bytes that are read, hashed and passed on at a time. */
+  /** The number of bytes that are read, hashed and passed on at a time. */
   chunkBytes: 256 * KIB,
   /** Blobs up to this size are stored in the index. Above it, a file costs less CPU time. */
   inlineBytes: 8 * KIB,
@@ -21,17 +21,17 @@ export const BLOB_LIMITS = {
   batchBlobs: 2048,
   /** A batch with this many new bytes becomes a pack. */
   packMinBytes: 256 * KIB,
-  /** Removed blobs that are still in packs may take this part of the capacity, in addition to it. */
+  /** Removed blobs that are still in packs may occupy this fraction of the capacity, in addition to the capacity. */
   wastedPart: 1 / 16,
   /**
    * Blobs are synced in steps of this size, so that a sync of the consensus log never waits for many unsynced bytes.
    */
   syncEveryBytes: 2 * MIB,
-  /** Maximum bytes of one write to the file of a new blob. As many can arrive meanwhile. */
+  /** The maximum size of one write to the file of a new blob. The same number of bytes can arrive during that write. */
   writeBytes: MIB,
   /**
-   * Concurrent disk operations. They run on the thread pool that also syncs the consensus log, which has four threads
-   * per process.
+   * The number of concurrent disk operations. They run on the thread pool that also syncs the consensus log, which has
+   * four threads per process.
    */
   diskOperations: 2,
   /** While a blob of unknown size is written, space is reserved in steps of this size. */
@@ -39,26 +39,32 @@ export const BLOB_LIMITS = {
   /** This fraction of the disk stays free, up to `reservedBytes`: a node stops when it cannot write its log. */
   reservedPart: 0.05,
   reservedBytes: 512 * MIB,
-  /** When there is no room, this fraction of the capacity is evicted at once, up to `evictedBytes`: puts wait for it. */
+  /** When there is no room, this fraction of the capacity, up to `evictedBytes`, is evicted at once while puts wait. */
   evictedPart: 1 / 64,
   evictedBytes: 256 * MIB,
-  /** Names give way in steps of at least this part of their kind, because the needed blobs must then be marked again. */
+  /**
+   * Names give way in steps of at least this fraction of their kind, because the needed blobs must be marked again
+   * after each step.
+   */
   releasedPart: 1 / 8,
   /** An eviction waits this long for names to be deleted. */
   releaseMs: 10_000,
   /** Blobs that were stored or used within this time give way last. */
   recentMs: 10 * 60_000,
-  /** Of these, the blobs of this time go last. A put usually has its copies by then, and a job its committed end. */
+  /**
+   * Among the recent blobs, those of this period give way last. A put usually has its copies within it, and a job its
+   * committed end.
+   */
   arrivingMs: 60_000,
   /** For at least this many of the newest outputs and logs, the time at which they were stored is remembered. */
   recentBlobs: 100_000,
-  /** A store with at most this many blobs is counted for each eviction. */
+  /** A store with at most this many blobs is surveyed before each eviction. */
   quickSurveyBlobs: 10_000,
-  /** A larger one is counted again when this part of its capacity was written. */
+  /** A larger store is surveyed again once this fraction of its capacity has been written. */
   surveyPart: 1 / 32,
-  /** Blobs that are counted in one step. */
+  /** The number of blobs that a survey counts in one step. */
   surveyBatch: 1024,
-  /** Blobs per batch when space is freed. */
+  /** The number of blobs that an eviction examines in one step. */
   evictionBatch: 256,
   /** After an attempt that evicted nothing, the next one waits this long. */
   evictionPauseMs: 1000,
@@ -71,61 +77,71 @@ export const BLOB_LIMITS = {
   neededMarksBytes: 8 * MIB,
   /** Maximum number of folders in the trees of unfinished jobs; beyond it nothing is evicted. */
   neededFolders: 4_000_000,
-  /** The same for one top-level project, and its files. What its jobs need beyond them may be evicted. */
+  /**
+   * The maximum numbers of needed folders and files of one top-level project. What its jobs need beyond them may be
+   * evicted.
+   */
   projectFolders: 2_000_000,
   projectFiles: 20_000_000,
-  /** The part of the space that one top-level project may keep from eviction or reserve for uploads. */
+  /** The fraction of the space that one top-level project may keep from eviction or reserve for uploads. */
   projectPart: 1 / 2,
   /** Folders that jobs need and that were missing are looked up again after this time. */
   neededRetryMs: 10_000,
-  /** What was read of the trees of a project is remembered for this long after its last job, for the next one. */
+  /**
+   * The folders that were read for a project are remembered for this long after its last job, so the next job can reuse
+   * them.
+   */
   neededIdleMs: 5 * 60_000,
   /** Unless a blob is stored again, its use is recorded only when the last recorded use is at least this old. */
   touchEveryMs: 60_000,
-  /** Uses that are recorded in one write. */
+  /** The number of uses that are recorded in one write. */
   usesAtOnce: 4096,
   /** A put waits at most this long for another put of the same blob to finish. */
   sharedPutMs: 5000,
-  /** Unfinished uploads, and how long one is kept when it is not used. */
+  /** The maximum number of unfinished uploads, and how long an unused upload is kept. */
   uploads: LIMITS.blobUploads,
   uploadIdleMs: LIMITS.blobUploadIdleMs,
   /** A call for an upload waits at most this long for another one to finish. */
   uploadWaitMs: 2000,
   /** How long an upload in parts is kept when it is not used. Clients give up sooner. */
   partIdleMs: 10 * 60_000,
-  /** About this much of a part is written, or passed to another member, at a time. */
+  /** The approximate number of bytes of a part that are written, or passed to another member, at a time. */
   appendBytes: MIB,
-  /** Content of other registries that one node fetches at the same time, and how long one fetch may take. */
+  /** The number of concurrent fetches from other registries on one node, and how long one fetch may take. */
   mirrorFetches: LIMITS.mirrorFetches,
   mirrorFetchMs: 60 * 60_000,
-  /**
-   * Members that are asked to fetch something before this node does it, and how long one that could not reach a registry
-   * is not asked again.
-   */
+  /** The number of members that are asked to fetch content before this node fetches it itself. */
   mirrorMembers: 2,
+  /** A member that could not reach a registry is not asked again for this long. */
   mirrorAvoidMs: 5 * 60_000,
-  /** Another registry is not waited for any longer when it sends nothing, and when it is asked for a tag. */
+  /** A request to another registry fails when the registry sends nothing for this long. */
   mirrorStallMs: 30_000,
+  /** The time that another registry may take to resolve a tag. */
   mirrorTagMs: 5000,
-  /** A layer that takes longer is passed on while it arrives. For shorter ones, clients get the reason of a failure. */
+  /**
+   * An image layer whose fetch takes longer than this is forwarded while it arrives. If a fetch fails sooner, clients
+   * get the reason.
+   */
   mirrorHoldMs: 1000,
   /** Data that was written this long ago counts as synced by the operating system: Linux does so within 35 s. */
   unsyncedMs: 120_000,
   /** After a blob was lost, the disk is checked for this long before others are reported as present to clients. */
   checkAfterLossMs: 10 * 60_000,
-  /** Damaged files that are kept for an operator to inspect. */
+  /** The maximum number of damaged files that are kept for an operator to inspect. */
   damagedFiles: 16,
   /** The folder check yields to other work after this many files. */
   checkedFiles: 256,
 
-  /** Maximum action results on one node, and their size, which is not part of the space for blobs. */
+  /**
+   * The maximum number and total size of the action results on one node. They do not count towards the space for blobs.
+   */
   results: 4_000_000,
   resultBytes: 2048 * MIB,
   /** Each result is on this many members, which in most clusters are all. */
   resultCopies: 5,
   /** Blobs of builds up to this size get copies beyond the configured number, so that more look-ups are local. */
   spareCopyBytes: 64 * KIB,
-  /** What remains to be done for the blobs of cache hits is gathered for this long, and for at most so many. */
+  /** The follow-up work for the blobs of cache hits is collected for this long, and for at most `followUps` blobs. */
   followUpMs: 1000,
   followUps: 16_384,
 
@@ -153,7 +169,7 @@ export const BLOB_LIMITS = {
   /** An action that is executed within this time after a cache miss is not looked up at other members again. */
   missMs: 2000,
   misses: 10_000,
-  /** Like `keepMs`, for a blob that was reported as present to a client or a leaving member. */
+  /** Replaces `keepMs` for a blob that was reported as present to a client or a leaving member. */
   foundMs: 60_000,
   /**
    * A blob that was reported as present to another member is not removed as a surplus copy for this long, since that
@@ -161,18 +177,21 @@ export const BLOB_LIMITS = {
    */
   keepMs: 15 * 60_000,
 
-  /** Large blobs that get their missing copies at a time, before they are reported as present. */
+  /** The number of large blobs that get their missing copies concurrently, before they are reported as present. */
   fetchesAtOnce: 3,
-  /** The same for small blobs. */
+  /** The number of small blobs that get their missing copies concurrently. */
   smallCopiesAtOnce: 64,
 
-  /** Concurrent repair copies of large blobs and of batches of small ones. */
+  /** The number of concurrent repair copies of large blobs, and of batches of small ones. */
   repairsAtOnce: 2,
   repairBatchesAtOnce: 8,
-  /** A repair copy that met client puts or reads is followed by a pause of this many times its duration, up to a limit. */
+  /**
+   * A repair copy that overlapped with client puts or reads is followed by a pause of this many times its duration, up
+   * to `repairYieldMs`.
+   */
   repairYieldFactor: 2,
   repairYieldMs: 10_000,
-  /** Blobs whose holders are queried together. */
+  /** The number of blobs whose holders are queried together. */
   reviewBatch: 512,
   reviewEveryMs: 10 * 60_000,
   /** The review after a loss is repeated after this time: a member that did not know of it may have removed a copy. */
@@ -201,10 +220,11 @@ export const BLOB_LIMITS = {
   /** A member uploads a blob that it has left to another one after this time, and sooner while a put waits for room. */
   bucketTakeOverMs: 60_000,
   bucketHurriedTakeOverMs: 2000,
-  /** For at most this many such blobs, it remembers since when. */
+  /** The maximum number of blobs for which a member remembers when it left them to another member. */
   bucketLeftBlobs: 100_000,
-  /** The most bytes of a pack, and the objects that a member uploads at a time. */
+  /** The maximum size of a pack. */
   bucketPackBytes: 8 * MIB,
+  /** The number of objects that a member uploads concurrently. */
   bucketUploadsAtOnce: 3,
   /** A blob may leave a disk this long after its entry in the catalog: see `Journal`. */
   bucketSettleMs: 2000,
@@ -217,8 +237,9 @@ export const BLOB_LIMITS = {
   bucketAddressMs: LIMITS.bucketAddressMs,
   /** A worker gets the bytes of a blob instead of its address if the member's credentials take longer than this. */
   bucketSignMs: 1000,
-  /** A tree gets addresses for at most this many runs of files, the longest ones, and for none with fewer bytes. */
+  /** A tree gets addresses for at most this many runs of files, the longest first. */
   bucketTreeAddresses: 2048,
+  /** A run with fewer bytes than this gets no address. */
   bucketRunBytes: 64 * KIB,
   /** Packs get no addresses if the service takes longer than this to show that it enforces their ranges. */
   bucketRangeTestMs: 5000,
@@ -226,15 +247,19 @@ export const BLOB_LIMITS = {
   bucketRangePauseMs: 60_000,
   /** The catalog learns of a use only if the last one that it knows is this much earlier. */
   bucketUseEveryMs: 6 * 60 * 60_000,
-  /** The uses and findings of reads that wait for the next segment. */
+  /** The maximum number of uses and findings of reads that wait for the next segment. */
   bucketObservations: 100_000,
-  /** The most changes in a segment of the journal. */
+  /** The maximum number of changes in a segment of the journal. */
   bucketSegmentChanges: 4096,
-  /** Memory for the latest segments, for packs that were read, and for blobs on their way from the bucket to the disk. */
+  /**
+   * Memory for the latest segments, for packs that were read, and for blobs on their way from the bucket to the disk.
+   */
   bucketSegmentCacheBytes: 8 * MIB,
   bucketPackCacheBytes: 32 * MIB,
   bucketFillBytes: 32 * MIB,
-  /** How often a member checks that the bucket still belongs to its cluster. The leader also does so before it deletes. */
+  /**
+   * How often a member checks that the bucket still belongs to its cluster. The leader also does so before it deletes.
+   */
   bucketOwnerCheckMs: 10 * 60_000,
   /** The time between two rounds of collection, and how often the leader checks whether one is due. */
   bucketRoundMs: 3 * 60 * 60_000,

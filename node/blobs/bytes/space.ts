@@ -8,28 +8,37 @@ import { Semaphore } from '../../../src/async/semaphore.ts';
 export interface SpaceDependencies {
   readonly disk: Disk;
   readonly folder: string;
-  /** Total bytes of the blobs on this node. */
+  /** Returns the total size of the blobs on this node. */
   readonly used: () => number;
-  /** Evicts blobs if possible. @returns the number of bytes freed */
+  /** Evicts blobs if possible, and returns the number of bytes freed. */
   readonly evict: (shortage: Shortage) => Promise<number>;
-  /** @throws Rejection `storageFull` unless the uploads of a top-level project may have this part of the space */
+  /**
+   * Checks that the uploads of a top-level project may occupy this fraction of the space.
+   * @throws Rejection `storageFull`
+   */
   readonly expectShare: (project: string, part: number) => Promise<void>;
 }
 
 /** Space that is missing. */
 export interface Shortage {
-  /** The bytes to free, and how many of them are needed now. */
+  /** The number of bytes that should be freed. */
   readonly bytes: number;
+  /** The number of bytes that are needed now. */
   readonly least: number;
-  /** Whether the disk lacks the room, and not the capacity for blobs. */
+  /** Whether the disk itself lacks the room, as opposed to the capacity for blobs. */
   readonly isOnDisk?: boolean;
 }
 
 export interface ReserveOptions {
-  /** `0` for a file that the disk holds already, under another name. Default: all bytes. */
+  /**
+   * The number of bytes that are new on the disk: 0 for a file that it already holds under another name. Default: all.
+   */
   readonly newOnDisk?: number;
   readonly project?: string | undefined;
-  /** Null or absent: the blob is an upload, whose client decides how long it takes. */
+  /**
+   * The end of the blob's retention. If it is null or absent, the blob is an upload, whose client decides how long it
+   * takes.
+   */
   readonly keepUntil?: number | null;
 }
 
@@ -41,22 +50,26 @@ export interface SpaceOptions {
 
 /** Space that is reserved for a blob while it is written. */
 export interface Reservation {
-  /** To be called before each write, because others may fill the disk meanwhile. @throws Fault `diskFull` */
+  /**
+   * Grows the reservation to this size. Call it before each write, because others may fill the disk meanwhile.
+   * @throws Fault `diskFull`
+   */
   growTo(bytes: number): Promise<void>;
-  /** These bytes are on the disk now, so they no longer count as space that must stay free for the blob. */
+  /** Reports bytes that are now on the disk, so that they no longer count as space that must stay free for the blob. */
   wrote(bytes: number): void;
   /** Releases all but these bytes. */
   shrinkTo(bytes: number): void;
   release(): void;
 }
 
-/** Uploads of one project up to this part of the space are accepted without measuring what else it keeps. */
+/** Uploads of one project up to this fraction of the space are accepted without measuring what else it keeps. */
 const SMALL_UPLOADS_PART = 1 / 16;
-/** An upload of a project reserves at most this part of its size in advance. */
+/** An upload of a project reserves at most this fraction of its size in advance. */
 const UPLOAD_STEP_PART = 1 / 8;
 /**
- * Others write to the disk during an eviction, so one may not be enough. The number is limited because some file systems
- * keep deleted files in snapshots, and further evictions would then empty the store for nothing.
+ * The maximum number of evictions for one shortage on the disk. Others write to the disk during an eviction, so one may
+ * not be enough. But some file systems keep deleted files in snapshots, and unlimited evictions would then empty the
+ * store for nothing.
  */
 const DISK_EVICTIONS = 4;
 
@@ -69,7 +82,7 @@ export class Space {
   #reserved = 0;
   /** The bytes of unfinished uploads, by top-level project. */
   readonly #uploading = new Map<string, number>();
-  /** Reserved bytes that the disk still counts as free. */
+  /** The number of reserved bytes that the disk still counts as free. */
   #unwritten = 0;
 
   constructor(dependencies: SpaceDependencies, options: SpaceOptions) {
@@ -77,7 +90,7 @@ export class Space {
     this.#options = options;
   }
 
-  /** The most that the blobs of this node can have: their capacity, or the size of a smaller disk. */
+  /** The maximum total size of this node's blobs: their capacity, or the size of the disk if that is smaller. */
   get bytes(): number {
     const { disk, folder } = this.#dependencies;
     return (this.#bytes ??= Math.min(this.#options.capacityBytes, disk.roomNow(folder).total));
@@ -95,6 +108,7 @@ export class Space {
   }
 
   /**
+   * Reserves space for a blob, and evicts other blobs if necessary.
    * @param bytes the expected size, or 0 when it is not known
    * @throws Fault `diskFull`; Rejection `storageFull`
    */
@@ -108,8 +122,8 @@ export class Space {
       this.#unwritten -= fewer;
       unwritten -= fewer;
     };
-    const take = async (more: number, moreOnDisk = more): Promise<void> => {
-      await this.#takeFor(uploader, more, async () => {
+    const acquire = async (more: number, moreOnDisk = more): Promise<void> => {
+      await this.#acquireFor(uploader, more, async () => {
         await this.#expectDisk(() => (moreOnDisk > 0 ? moreOnDisk + this.#unwritten : 0));
         await this.#makeRoom(more);
         this.#reserved += more;
@@ -125,7 +139,7 @@ export class Space {
       if (uploader !== null) this.#countUpload(uploader, -surplus);
       wrote(surplus);
     };
-    if (bytes > 0) await take(bytes, newOnDisk);
+    if (bytes > 0) await acquire(bytes, newOnDisk);
     return {
       growTo: async (wanted) => {
         if (wanted <= held) {
@@ -136,7 +150,7 @@ export class Space {
         const step = uploader === null ? spaceStepBytes : Math.min(spaceStepBytes, Math.floor(held * UPLOAD_STEP_PART));
         // Only the required bytes are reserved when a whole step does not fit, so that no blob is refused or evicted
         // for the rest of a step.
-        await take(Math.max(wanted - held, this.#hasRoom(step) ? step : 0));
+        await acquire(Math.max(wanted - held, this.#hasRoom(step) ? step : 0));
       },
       wrote,
       shrinkTo,
@@ -144,25 +158,28 @@ export class Space {
     };
   }
 
-  /** Evicts blobs if the disk has no room for this many bytes. @throws Fault `diskFull` */
+  /**
+   * Evicts blobs if the disk has no room for this many bytes.
+   * @throws Fault `diskFull`
+   */
   async expectDisk(bytes: number): Promise<void> {
     await this.#lock.run(() => this.#expectDisk(() => bytes + this.#unwritten));
   }
 
-  /** Runs `take` with the lock, if the bytes are within the share of the project that uploads them. */
-  async #takeFor(uploader: string | null, bytes: number, take: () => Promise<void>): Promise<void> {
-    if (uploader === null) return await this.#lock.run(take);
+  /** Runs `acquire` with the lock, if the bytes are within the share of the project that uploads them. */
+  async #acquireFor(uploader: string | null, bytes: number, acquire: () => Promise<void>): Promise<void> {
+    if (uploader === null) return await this.#lock.run(acquire);
     const part = this.#countUpload(uploader, bytes) / this.bytes;
     try {
       if (part > SMALL_UPLOADS_PART) await this.#dependencies.expectShare(uploader, part);
-      await this.#lock.run(take);
+      await this.#lock.run(acquire);
     } catch (error) {
       this.#countUpload(uploader, -bytes);
       throw error;
     }
   }
 
-  /** @returns the bytes of all unfinished uploads of the project */
+  /** Adds `bytes` to the project's unfinished uploads, and returns their new total. */
   #countUpload(project: string, bytes: number): number {
     const sum = (this.#uploading.get(project) ?? 0) + bytes;
     if (sum === 0) this.#uploading.delete(project);
@@ -185,7 +202,7 @@ export class Space {
     );
   }
 
-  /** Whether the bytes fit without an eviction. */
+  /** Returns whether the bytes fit without an eviction. */
   #hasRoom(bytes: number): boolean {
     return this.#missing(bytes) <= 0 && this.#missingOnDisk(bytes + this.#unwritten).missing <= 0;
   }
@@ -194,7 +211,10 @@ export class Space {
     return this.#dependencies.used() + this.#reserved + bytes - this.#options.capacityBytes;
   }
 
-  /** @param needed called again after an eviction, because other blobs are written meanwhile */
+  /**
+   * Evicts blobs until the disk has room for the needed bytes, or throws Fault `diskFull`.
+   * @param needed called again after an eviction, because other blobs are written meanwhile
+   */
   async #expectDisk(needed: () => number): Promise<void> {
     const { evict } = this.#dependencies;
     let room = this.#missingOnDisk(needed());
@@ -218,7 +238,10 @@ export class Space {
   }
 }
 
-/** Disk space that must stay free: a node stops when it cannot write its consensus log. */
+/**
+ * Returns the number of bytes that must stay free on a disk, because a node stops when it cannot write its consensus
+ * log.
+ */
 export function reserveOf(
   { total }: { readonly total: number },
   limits: Pick<BlobLimits, 'reservedBytes' | 'reservedPart'>,

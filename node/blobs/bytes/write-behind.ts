@@ -1,9 +1,11 @@
 import { assert } from '../../../src/base/errors.ts';
 
 /**
- * Writes bytes in order while the caller receives and hashes the next ones. What arrives during a write is combined into
- * the next write. The bytes are copied into two buffers that take turns, so the caller may reuse its own.
- * Without this, gRPC writes a large blob a third slower in messages of 16 KiB, and as fast in messages of 1 MiB.
+ * Writes bytes in order while the caller receives and hashes the next ones. What arrives during a write is combined
+ * into the next write. The bytes are copied into two alternating buffers, so the caller may reuse its own.
+ *
+ * Without this class, gRPC writes a large blob a third slower in messages of 16 KiB, and equally fast in messages of 1
+ * MiB.
  */
 export class WriteBehind {
   readonly #write: (bytes: Uint8Array) => Promise<void>;
@@ -12,17 +14,23 @@ export class WriteBehind {
   #spare: Uint8Array = EMPTY;
   #filled = 0;
   #added = 0;
-  /** Stays rejected after a failure. */
+  /** The write in progress. After a failure, the rejected promise stays here so that later calls report it. */
   #writing: Promise<void> | null = null;
   #state: 'open' | 'failed' | 'stopped' = 'open';
 
-  /** @param write must be done with the bytes when it resolves @param maxBytes of one write */
+  /**
+   * @param write must be done with the bytes when it resolves
+   * @param maxBytes the maximum size of one write
+   */
   constructor(write: (bytes: Uint8Array) => Promise<void>, maxBytes: number) {
     this.#write = write;
     this.#maxBytes = maxBytes;
   }
 
-  /** Resolves once the bytes are copied; one call at a time. @throws the error of an earlier write */
+  /**
+   * Adds bytes, and resolves once they are copied. Calls must not overlap.
+   * @throws the error of an earlier write
+   */
   async add(bytes: Uint8Array): Promise<void> {
     const { length } = bytes;
     this.#added += length;
@@ -40,7 +48,10 @@ export class WriteBehind {
     }
   }
 
-  /** Resolves once all bytes are written. @throws the error of a write */
+  /**
+   * Resolves once all bytes are written.
+   * @throws the error of a write
+   */
   async flush(): Promise<void> {
     while (this.#writing !== null) await this.#writing;
   }
@@ -48,12 +59,14 @@ export class WriteBehind {
   /** Discards the bytes that wait. Resolves once no write is in progress, and never rejects. */
   async stop(): Promise<void> {
     this.#state = 'stopped';
+    // `add` and `flush` report a failed write. Once the bytes are discarded, the failure no longer matters.
     await this.#writing?.catch(() => {});
   }
 
   #start(): void {
     const bytes = this.#filling.subarray(0, this.#filled);
-    [this.#filling, this.#spare, this.#filled] = [this.#spare, this.#filling, 0];
+    [this.#filling, this.#spare] = [this.#spare, this.#filling];
+    this.#filled = 0;
     this.#writing = this.#writeAndContinue(bytes);
     this.#writing.catch(() => (this.#state = 'failed'));
   }

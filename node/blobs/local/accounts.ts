@@ -10,12 +10,15 @@ import type { BlobKind } from '../../../src/space/kinds.ts';
 const LOGS = `${NO_PROJECT}/`;
 const BUILD_CACHE = '~';
 
-/** What a put names as its project if the blob is a log, the events of a build or the plan of a pipeline. */
+/**
+ * Returns the account that a put names as its project if the blob is a log, the events of a build or the plan of a
+ * pipeline.
+ */
 export function logsAccount(project: string | undefined): string {
   return project === undefined ? NO_PROJECT : LOGS + project;
 }
 
-/** The account of a blob that has no time to be kept, or that is used after its time. */
+/** Returns the account of a blob that has no retention, or that is used after its retention has ended. */
 export function buildCacheAccount(account: string): string {
   return BUILD_CACHE + readAccount(account).project;
 }

@@ -24,12 +24,12 @@ export class BatchPuts {
     this.#limits = limits;
   }
 
-  /** To be called once no earlier version can open the data folder. */
+  /** Enables packs. Call it only once no earlier version can open the data folder. */
   allowPacks(): void {
     this.#mayPack = true;
   }
 
-  /** As `LocalStore.putMany`. */
+  /** Stores a batch of small blobs: see `LocalStore.putMany`. */
   async put(all: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
     const { stored, space, locks, makeDurable } = this.#dependencies;
     const blobs = [...new Map(all.map((blob) => [formatName(blob.name), blob])).values()];
@@ -38,7 +38,7 @@ export class BatchPuts {
       'a batch has only small blobs',
     );
     const names = blobs.map(({ name }) => name);
-    // A damaged copy is set aside by this, and so written again.
+    // This read sets damaged copies aside, so that they are written again.
     const found = await stored.readMany(names, await stored.rows(names));
     const reservation = await space.reserve(bytesIn(blobs.filter((_, at) => found[at] === null)), options);
     const added = await locks.runAll(names, () => this.#write(blobs, options)).finally(() => reservation.release());
@@ -46,7 +46,7 @@ export class BatchPuts {
     return all.map((blob) => ({ size: blob.bytes.length, existed: !added.has(blob) }));
   }
 
-  /** @returns the blobs that were new */
+  /** Writes the blobs that are absent, and returns them. */
   async #write(blobs: readonly HeldBlob[], options: BatchOptions): Promise<ReadonlySet<HeldBlob>> {
     const { stored, packs } = this.#dependencies;
     const lastUse = stored.lastUseFor(options);
@@ -62,7 +62,10 @@ export class BatchPuts {
     return new Set(absent);
   }
 
-  /** A pack takes three syncs, a file two or none, and blobs in the index share one. */
+  /**
+   * Returns whether the blobs should become a pack. A pack takes three syncs, each file two or none, and all blobs in
+   * the index share one.
+   */
   #isWorthPack(blobs: readonly HeldBlob[], { acknowledge }: BatchOptions): boolean {
     const { inlineBytes, packMinBytes } = this.#limits;
     if (!this.#mayPack || blobs.length < 2) return false;
@@ -76,7 +79,7 @@ export class BatchPuts {
     const changes: RowChange[] = [];
     for (const { name, bytes } of blobs) {
       const row: BlobRow = { size: bytes.length, lastUse, inline: bytes.length <= this.#limits.inlineBytes };
-      // Marked first, because others can read the row before this call learns that it is written.
+      // The blob is marked first, because others can read the row before this call learns that it is written.
       if (isEarly) unsynced.add(name);
       if (!row.inline) await (isEarly ? files.writeSmall(name, bytes) : files.writeDurably(name, bytes));
       changes.push({ name, row, before: null, ...(row.inline && { bytes }) });

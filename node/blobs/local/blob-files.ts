@@ -12,9 +12,9 @@ export interface BlobLayout {
   readonly index: string;
   /** The member's copy of the catalog of the bucket, if the cluster has one. */
   readonly catalog: string;
-  /** Files that are still being written; emptied at each start. */
+  /** The folder for files that are still being written. It is emptied at each start. */
   readonly incoming: string;
-  /** Damaged files, kept for an operator to inspect. */
+  /** The folder in which damaged files are kept for an operator to inspect. */
   readonly damaged: string;
   readonly packs: string;
   /** Every folder that holds blobs, in the order in which the folder check visits them. */
@@ -33,7 +33,10 @@ export interface Shard {
 
 const SHARD_DIGITS = 2;
 
-/** Blobs are stored under the name of their digest function, in 256 folders by the first two digits of their hash. */
+/**
+ * Returns the paths of a store. Blobs are stored under the name of their digest function, in 256 folders by the first
+ * two digits of their hash.
+ */
 export function blobLayout(folder: string): BlobLayout {
   const incoming = join(folder, 'incoming');
   const shardOf = (name: BlobName): string => join(folder, name.function, name.hash.slice(0, SHARD_DIGITS));
@@ -58,7 +61,7 @@ function allShards(): string[] {
   return Array.from({ length: 16 ** SHARD_DIGITS }, (_, at) => at.toString(16).padStart(SHARD_DIGITS, '0'));
 }
 
-/** Null for a file that is not a blob of that folder. */
+/** Returns the name of the blob in a file, or null if the file is not a blob of that shard. */
 export function nameOfFile(shard: Shard, file: string): BlobName | null {
   const fits = isHash(shard.function, file) && file.startsWith(shard.digits);
   return fits ? { function: shard.function, hash: file } : null;
@@ -70,14 +73,14 @@ export interface BlobFilesDependencies {
 }
 
 /**
- * The files of blobs. A file gets its final name once it is complete, and never changes after that. Throws Fault
- * `diskFull`, `diskFailed`.
+ * The files of blobs. A file gets its final name once it is complete, and never changes after that. The methods throw
+ * Fault `diskFull`, `diskFailed`.
  */
 export class BlobFiles {
   readonly #layout: BlobLayout;
   readonly #disk: Disk;
   readonly #limits: BlobLimits;
-  /** Directories that are known to exist durably. */
+  /** The folders that are known to exist durably. */
   readonly #shards = new Set<string>();
 
   constructor({ layout, disk }: BlobFilesDependencies, limits: BlobLimits) {
@@ -86,39 +89,49 @@ export class BlobFiles {
     this.#limits = limits;
   }
 
-  /** Null when there is no such file. */
+  /** Returns the size of a blob's file, or null if there is none. */
   async size(name: BlobName): Promise<number | null> {
     return await this.#disk.size(this.#layout.pathOf(name));
   }
 
-  /** The bytes are not checked. The file is opened when the first bytes are requested. @throws as `readFile` */
+  /**
+   * Streams a range of a blob without verifying it. The file is opened when the first bytes are requested.
+   * @throws as `readFile`
+   */
   read(name: BlobName, range: ByteRange): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     return readFile({ disk: this.#disk, path: this.#layout.pathOf(name) }, range, this.#limits);
   }
 
-  /** Passes a temporary path on the same file system; a file that is still there afterwards is removed. */
+  /** Calls `work` with a temporary path on the same file system. A file that is still there afterwards is removed. */
   async withTemporary<Result>(work: (path: string) => Promise<Result>): Promise<Result> {
     const path = this.#layout.newIncoming();
     try {
       return await work(path);
     } finally {
+      // A failure here must not replace the result of `work`. The folder `incoming` is emptied at the next start.
       await this.#disk.remove(path).catch(() => {});
     }
   }
 
-  /** Syncs the bytes, but not the directory entry. @returns the size in bytes @throws as `receive` */
+  /**
+   * Writes a verified blob to a temporary file. The bytes are synced, but the directory entry is not.
+   * @returns the size in bytes
+   * @throws as `receive`
+   */
   async receive(name: BlobName, source: AsyncIterable<Uint8Array>, target: Omit<NewFile, 'disk'>): Promise<number> {
     return await receive({ ...target, disk: this.#disk }, name, source, this.#limits);
   }
 
-  /** Durable afterwards, provided that the bytes were already synced. */
+  /**
+   * Moves a file to the place of a blob. The blob is durable afterwards, provided that its bytes were already synced.
+   */
   async moveIn(name: BlobName, path: string): Promise<void> {
     await this.#makeShard(name);
     await this.#disk.rename(path, this.#layout.pathOf(name));
     await this.#disk.syncFolder(this.#layout.shardOf(name));
   }
 
-  /** Not durable until `sync` is called. */
+  /** Writes a small blob, which is not durable until `sync` is called. */
   async writeSmall(name: BlobName, bytes: Uint8Array): Promise<void> {
     await this.#makeShard(name);
     this.#disk.writeSmall(this.#layout.pathOf(name), bytes, this.#layout.newIncoming());
@@ -137,7 +150,9 @@ export class BlobFiles {
     });
   }
 
-  /** Reads synchronously. The bytes are not checked; they are fewer where the file ends or is gone. */
+  /**
+   * Reads a small blob synchronously, without verifying it. The result is shorter if the file ends early or is gone.
+   */
   readSmall(name: BlobName, size: number): Uint8Array<ArrayBuffer> {
     return this.#disk.readSmall(this.#layout.pathOf(name), [{ start: 0, end: size }])?.[0] ?? new Uint8Array();
   }
@@ -147,7 +162,7 @@ export class BlobFiles {
     await this.#disk.syncFolder(this.#layout.shardOf(name));
   }
 
-  /** The process that wrote the file may not have synced it. */
+  /** Syncs an existing file, because the process that wrote it may not have done so. */
   async syncFile(path: string): Promise<void> {
     const file = await this.#disk.open(path);
     if (file === null) throw new Fault('diskFailed', `${path} was removed before it could be synced`);
@@ -168,6 +183,7 @@ export class BlobFiles {
     const kept = await this.#disk.list(damaged);
     const path = this.#layout.pathOf(name);
     if (kept.length >= this.#limits.damagedFiles) await this.#disk.remove(path);
+    // A damaged file that cannot be moved is removed, because it must not keep the name of the blob.
     else await this.#disk.rename(path, join(damaged, name.hash)).catch(() => this.#disk.remove(path));
     await this.#disk.syncFolder(dirname(path));
   }

@@ -32,17 +32,17 @@ export interface IndexedBlob extends BlobRow {
 }
 
 export interface BlobUse extends Pick<IndexedBlob, 'name' | 'lastUse'> {
-  /** See `accounts.ts`. Null: it is not known. */
+  /** The account that the blob is charged to (see `accounts.ts`), or null if it is unknown. */
   readonly account: string | null;
 }
 
 export interface UsedBlob extends IndexedBlob, BlobUse {}
 
-/** A part of the blobs in the order of their last use. */
+/** A request for one page of the blobs in the order of their last use. */
 export interface UseQuery {
   /** The number of blobs that are examined. */
   readonly limit: number;
-  /** The `last` of the previous page. Null: the page begins at `from`. */
+  /** The `last` of the previous page, or null to begin at `from`. */
   readonly after: Pick<BlobUse, 'name' | 'lastUse'> | null;
   /** The earliest last use. Default: 0. */
   readonly from?: number;
@@ -60,17 +60,20 @@ export interface UsePage {
 export interface RowChange {
   readonly name: BlobName;
   readonly row: BlobRow;
-  /** The row that `row` or `rows` returned. */
+  /** The current row, as `BlobIndex.row` or `BlobIndex.rows` returned it. */
   readonly before: BlobRow | null;
   readonly bytes?: Uint8Array;
 }
 
 interface SetOptions {
-  /** The project or account that the blobs are charged to. Without one, or if its `lastUse` stays, a row keeps its own. */
+  /**
+   * The project or account that the blobs are charged to. A row keeps its account if this is absent, or if its
+   * `lastUse` does not change.
+   */
   readonly project?: string | undefined;
   /** Whether to wait until the change is durable. */
   readonly sync: boolean;
-  /** A record that is written before the rows are counted in it. */
+  /** The record of a new pack, which is written before the rows are counted in it. */
   readonly created?: PackRecord & { readonly pack: number };
 }
 
@@ -92,7 +95,10 @@ const SYNC_READS_MAX = 64;
  * Changes are written in the order in which they are requested.
  */
 export class BlobIndex {
-  /** A new id when the index was recreated, which signals to other members that blobs stored here may be gone. */
+  /**
+   * The id of the store. It changes when the index is recreated, which tells other members that blobs stored here may
+   * be gone.
+   */
   readonly storeId: string;
   /** What was wrong with the index, if it was rebuilt when it was opened. */
   readonly damage: Fault | null;
@@ -101,7 +107,7 @@ export class BlobIndex {
   #database: Database<Uint8Array>;
   #totals: Totals;
   #packs: PackRecords;
-  /** One write at a time, because each stores the totals. The changes in it share a sync. */
+  /** Runs one write at a time, because each write stores the totals. The changes in one write share a sync. */
   readonly #writes = new Batcher<Change>((changes) => this.#write(changes), { gather: nextTurn });
   #addedBytes = 0;
   #broken = false;
@@ -109,7 +115,7 @@ export class BlobIndex {
   #reopening: Promise<void> | null = null;
 
   /**
-   * A damaged index is rebuilt.
+   * Opens the index, and rebuilds it if it is damaged.
    * @param now milliseconds since the epoch
    * @throws Fault `diskFull`, `diskFailed`
    */
@@ -163,7 +169,10 @@ export class BlobIndex {
     return this.#packs.wastedBytes;
   }
 
-  /** Null for each name that is not in the index. @throws Fault `diskFailed`, `corrupt` */
+  /**
+   * Returns the row of each blob, or null for a blob that is not in the index.
+   * @throws Fault `diskFailed`, `corrupt`
+   */
   async rows(names: readonly BlobName[]): Promise<(BlobRow | null)[]> {
     const keys = names.map(blobKey);
     const values = await this.#reading(() =>
@@ -177,22 +186,25 @@ export class BlobIndex {
     return value === undefined ? null : readRow(value);
   }
 
-  /** The bytes of an inline blob; null when there are none. @throws Fault `diskFailed` */
+  /**
+   * Returns the bytes of an inline blob, or null if the index has none.
+   * @throws Fault `diskFailed`
+   */
   async bytesOf(name: BlobName): Promise<Uint8Array<ArrayBuffer> | null> {
     const value = await this.#reading(() => this.#database.getSync(bytesKey(name)));
     return value === undefined ? null : new Uint8Array(value);
   }
 
   /**
-   * The caller must serialise changes of the same blob.
-   * @param before the row that `row` returned
-   * @param project as in `SetOptions`
+   * Sets the row of a blob. The caller must serialise changes of the same blob.
+   * @param before the current row, as the method `row` returned it
+   * @param project the project or account that the blob is charged to: see `SetOptions`
    */
   async set(name: BlobName, row: BlobRow, before: BlobRow | null, project?: string): Promise<void> {
     await this.setAll([{ name, row, before }], { project, sync: false });
   }
 
-  /** Like `set`, in a single write. */
+  /** Sets several rows in a single write. The caller must serialise changes of the same blob. */
   async setAll(changes: readonly RowChange[], { project, sync, created }: SetOptions): Promise<void> {
     const operations: Operation[] = [];
     const packs: PackChange[] = created === undefined ? [] : [[created.pack, created]];
@@ -223,7 +235,7 @@ export class BlobIndex {
     await this.#writes.add({ operations: [], added: NO_BLOBS, sync: false, packs: [[pack, null]] });
   }
 
-  /** Adds a new blob together with its bytes. @param sync whether to wait until they are durable */
+  /** Adds a new blob together with its bytes. With `sync`, the call waits until they are durable. */
   async add(
     name: BlobName,
     bytes: Uint8Array,
@@ -256,12 +268,12 @@ export class BlobIndex {
     });
   }
 
-  /** The account that a blob is charged to, if that is known. */
+  /** Returns the account that a blob is charged to, if that is known. */
   async accountOf(name: BlobName, { lastUse }: Pick<BlobRow, 'lastUse'>): Promise<string | undefined> {
     return decodeAccount(await this.#reading(() => this.#database.getSync(useKey(name, lastUse)))) ?? undefined;
   }
 
-  /** Least recently used first. */
+  /** Returns a page of the blobs, the least recently used first. */
   async leastUsed({ limit, after, from = 0, where = () => true }: UseQuery): Promise<UsePage> {
     const start = after === null ? { gte: usesAt(from) } : { gt: useKey(after.name, after.lastUse) };
     const lt = Buffer.of(LETTERS.use + 1);
@@ -280,20 +292,24 @@ export class BlobIndex {
     return { blobs, last: entries.length < limit ? null : (uses.at(-1) ?? null) };
   }
 
-  /** Ordered by name. @param after null starts at the beginning */
+  /** Returns up to `limit` blobs in the order of their names, from the beginning if `after` is null. */
   async listAfter(after: BlobName | null, limit: number): Promise<readonly IndexedBlob[]> {
     const from = after === null ? { gte: Buffer.of(LETTERS.blob) } : { gt: blobKey(after) };
     return await this.#indexed({ ...from, lt: Buffer.of(LETTERS.blob + 1), limit });
   }
 
-  /** The blobs whose hash starts with these digits. @param digits an even number of hexadecimal digits */
+  /**
+   * Returns the blobs whose hash starts with these digits.
+   * @param digits an even number of hexadecimal digits
+   */
   async listByPrefix(digestFunction: DigestFunction, digits: string): Promise<readonly IndexedBlob[]> {
     const prefix = hashPrefixKey(digestFunction, digits);
     return await this.#indexed({ gte: prefix, lt: keyAfterPrefix(prefix) });
   }
 
   /**
-   * The first blob whose hash comes after all those that start with these digits. @param digits null: the first of all
+   * Returns the first blob whose hash comes after all those that start with these digits, or the very first blob if
+   * `digits` is null.
    */
   async firstAfter(digestFunction: DigestFunction, digits: string | null): Promise<BlobName | null> {
     const ofFunction = hashPrefixKey(digestFunction, '');
@@ -317,6 +333,7 @@ export class BlobIndex {
   async close(): Promise<void> {
     await this.#writes.settled();
     this.#isClosed = true;
+    // The call that began the reopening reports its failure.
     await this.#reopening?.catch(() => undefined);
     await this.#database.close();
   }
@@ -367,9 +384,9 @@ export class BlobIndex {
     }
   }
 
-  /** After a failed write, for example on a full disk, LevelDB accepts no more writes until it is opened again. */
+  /** Opens the database again, because LevelDB accepts no more writes after a failed one, such as on a full disk. */
   async #reopen(): Promise<void> {
-    // A write that arrives after the end fails too, which must not open the database again.
+    // A write that arrives after `close` fails too, but must not open the database again.
     if (this.#isClosed) return;
     await (this.#reopening ??= this.#closeAndOpen().finally(() => (this.#reopening = null)));
   }

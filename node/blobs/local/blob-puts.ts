@@ -24,7 +24,10 @@ export interface BlobPutsDependencies {
   readonly unsynced: Unsynced;
 }
 
-/** Small blobs that are made durable together share a sync; each of the others needs an open file. */
+/**
+ * The number of blobs that are made durable concurrently. Inline blobs share a sync, but each other blob needs an open
+ * file.
+ */
 const SYNCED_AT_ONCE = 64;
 
 /** Adds blobs to the disk. */
@@ -54,7 +57,8 @@ export class BlobPuts {
   /**
    * Accepts the bytes once they are verified and durable (or as `acknowledge` says); on failure nothing is kept. The
    * bytes of a blob that is already present are verified, and written again only if those on the disk are damaged.
-   * @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`, `diskFailed`, `blobUnavailable`; the errors of `source`
+   * @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`, `diskFailed`, `blobUnavailable`; the errors of
+   *   `source`
    */
   async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions): Promise<Stored> {
     const { size } = options;
@@ -86,7 +90,7 @@ export class BlobPuts {
     const options = { ...wanted, size };
     if (this.#isHeld(options) || (await this.#stored.find(name)) !== null) return await this.put(name, bytes, options);
     // The wait for room can be long, and the folder of blobs must not exceed its capacity meanwhile.
-    const stored = await this.#reserved([size, { ...options, newOnDisk: 0 }], () =>
+    const stored = await this.#withReservation([size, { ...options, newOnDisk: 0 }], () =>
       this.#files.withTemporary(async (linked) => {
         if (!(await this.#disk.link(path, linked))) return null;
         await consume(name, bytes, this.#limits, async () => {});
@@ -112,7 +116,7 @@ export class BlobPuts {
     return await this.#placeFile(name, size, { ...options, size }, () => this.#files.moveIn(name, path));
   }
 
-  /** Puts a verified file in the place of one that has the same size, but may be damaged. */
+  /** Replaces the file of a blob, which has the right size but may be damaged, with a verified one. */
   async #replace(name: BlobName, path: string): Promise<void> {
     await this.#locks.run(name, async () => {
       const row = await this.#index.row(name);
@@ -120,7 +124,10 @@ export class BlobPuts {
     });
   }
 
-  /** A caller that needs durability relies on blobs that may have been acknowledged before they were durable. */
+  /**
+   * Syncs those of the blobs that were acknowledged before they were durable, for a caller that relies on their
+   * durability.
+   */
   async makeDurable(names: readonly BlobName[]): Promise<void> {
     const unsynced = names.filter((name) => this.#unsynced.has(name));
     for (let from = 0; from < unsynced.length; from += SYNCED_AT_ONCE) {
@@ -129,7 +136,8 @@ export class BlobPuts {
   }
 
   /**
-   * Whether all bytes are held in memory before they are written: for inline blobs and for those acknowledged early.
+   * Returns whether all bytes are held in memory before they are written, as for inline blobs and those that are
+   * acknowledged early.
    */
   #isHeld({ size, acknowledge }: PutOptions): boolean {
     const { inlineBytes, shortBytes } = this.#limits;
@@ -140,7 +148,7 @@ export class BlobPuts {
     const existing = (await this.#stored.findIntact(name)) === null ? null : await this.#useExisting(name, options);
     if (existing !== null) return existing;
     const isEarly = options.acknowledge === 'written';
-    return await this.#reserved([bytes.length, options], async () => {
+    return await this.#withReservation([bytes.length, options], async () => {
       if (bytes.length > this.#limits.inlineBytes) {
         return await this.#placeFile(name, bytes.length, options, async () => {
           await this.#files.writeSmall(name, bytes);
@@ -148,21 +156,24 @@ export class BlobPuts {
         });
       }
       return await this.#place(name, bytes.length, options, async (lastUse) => {
-        // Marked first, because others can read the row before this call learns that it is written.
+        // The blob is marked first, because others can read the row before this call learns that it is written.
         if (isEarly) this.#unsynced.add(name);
         await this.#index.add(name, bytes, { lastUse, project: options.project, sync: !isEarly });
       });
     });
   }
 
-  /** @param damaged the row of the blob whose bytes are replaced; null when there is none */
+  /**
+   * Streams a blob into a new file.
+   * @param damaged the row of the blob whose bytes are replaced; null when there is none
+   */
   async #stream(
     name: BlobName,
     source: AsyncIterable<Uint8Array>,
     options: PutOptions,
     damaged: BlobRow | null,
   ): Promise<Stored> {
-    return await this.#reserved([options.size ?? 0, options], (reservation) =>
+    return await this.#withReservation([options.size ?? 0, options], (reservation) =>
       this.#files.withTemporary(async (path) => {
         const onWritten = (bytes: number): void => options.onWritten?.({ path, size: bytes });
         const size = await this.#files.receive(name, source, { path, reservation, onWritten });
@@ -172,7 +183,7 @@ export class BlobPuts {
     );
   }
 
-  async #reserved<Result>(
+  async #withReservation<Result>(
     bytes: Parameters<Space['reserve']>,
     work: (reservation: Reservation) => Promise<Result>,
   ): Promise<Result> {
@@ -184,7 +195,10 @@ export class BlobPuts {
     }
   }
 
-  /** @param put moves the file to its place */
+  /**
+   * Adds a blob that has a file of its own, unless it exists already.
+   * @param put moves the file to its place
+   */
   async #placeFile(name: BlobName, size: number, options: PutOptions, put: () => Promise<void>): Promise<Stored> {
     return await this.#place(name, size, options, async (lastUse) => {
       await put();
@@ -208,7 +222,7 @@ export class BlobPuts {
     return (await this.#useExisting(name, options)) ?? throwRemoved(name);
   }
 
-  /** Null when the blob was removed in the meantime. */
+  /** Records a put of a blob that is already stored. Returns null if the blob was removed in the meantime. */
   async #useExisting(name: BlobName, options: PutOptions): Promise<Stored | null> {
     const [row = null] = await this.#stored.use([name], 'stored', options);
     if (row === null) return null;
@@ -227,26 +241,26 @@ export class BlobPuts {
   }
 }
 
-/** A job whose output is affected stores it again. */
+/** Reports that a blob was removed during its put. If the blob is the output of a job, the job stores it again. */
 function throwRemoved(name: BlobName): never {
   throw new Fault('blobUnavailable', `the blob ${formatName(name)} was removed during this request; try again`);
 }
 
 export interface UnsyncedOptions {
-  /** Milliseconds. This clock may jump: that matters only if the machine loses power. */
+  /** Returns the time in milliseconds. This clock may jump, which matters only if the machine loses power. */
   readonly now: () => number;
   /** After this time the operating system has written the data by itself. */
   readonly forMs: number;
 }
 
-/** Old entries are removed at intervals of this part of `forMs`. */
+/** Old entries are removed at intervals of this fraction of `forMs`. */
 const SWEEP_PART = 1 / 64;
 
 /** Blobs that were acknowledged before they were durable. A caller that needs durability syncs them first. */
 export class Unsynced {
   readonly #now: () => number;
   readonly #forMs: number;
-  /** Name to time of the write, oldest first. */
+  /** The time of each write by the name of its blob, oldest first. */
   readonly #written = new Map<string, number>();
   #sweptAt = Number.NEGATIVE_INFINITY;
 
@@ -258,7 +272,8 @@ export class Unsynced {
   add(name: BlobName): void {
     const now = this.#now();
     this.#written.set(formatName(name), now);
-    // An iterator of a Map passes over the entries that were deleted before, so a sweep for each blob would be quadratic.
+    // An iterator of a Map passes over the entries that were deleted before, so a sweep for each blob would be
+    // quadratic.
     if (Math.abs(now - this.#sweptAt) < this.#forMs * SWEEP_PART) return;
     this.#sweptAt = now;
     for (const [oldest, at] of this.#written) {

@@ -11,8 +11,9 @@ export interface BoundedReleaseDependencies {
 }
 
 /**
- * Limits the time for which an eviction, and with it every put, waits for consensus. A failure counts as no deletion, and so
- * do the calls that follow it at once: without a leader, each project and kind would wait in turn.
+ * Wraps `release` to limit the time for which an eviction, and with it every put, waits for consensus. A failure counts
+ * as no deletion. So do the calls that immediately follow it, because without a leader each project and kind would wait
+ * in turn.
  */
 export function boundedRelease(
   { release, logger, clock }: BoundedReleaseDependencies,

@@ -27,7 +27,7 @@ export async function compareUpload(
   let at = 0;
   try {
     for (let chunk = await sent.read(); chunk !== null; chunk = await sent.read()) {
-      if (!(await continuesWith(known, chunk))) return joined(stored, at, chunk, sent);
+      if (!(await continuesWith(known, chunk))) return replayUpload(stored, at, chunk, sent);
       hash.update(chunk);
       at += chunk.length;
     }
@@ -38,8 +38,10 @@ export async function compareUpload(
   return at === stored.size ? null : stored.read({ start: 0, end: at });
 }
 
-/** The part of the upload that was equal to the stored bytes is read from these. */
-async function* joined(
+/**
+ * Yields the whole upload again. Its first `equal` bytes are already consumed, so they are read from the stored blob.
+ */
+async function* replayUpload(
   stored: StoredBytes,
   equal: number,
   chunk: Uint8Array,
@@ -54,7 +56,7 @@ async function* joined(
   }
 }
 
-/** Whether the next stored bytes are these; false if they end early or cannot be read. */
+/** Returns whether the next stored bytes equal `bytes`. The result is false if they end early or cannot be read. */
 async function continuesWith(stored: ByteReader, bytes: Buffer): Promise<boolean> {
   try {
     for (let at = 0; at < bytes.length;) {

@@ -9,27 +9,27 @@ import { keyOf, type Survey, type SurveyDependencies, type SurveyedHolding, Surv
 
 /**
  * Deletes the least recently used names of a project and kind.
- * @param part of their bytes, above 0 and up to 1
- * @returns whether any was deleted. The needed blobs have changed by then
+ * @param part the fraction of their bytes to release, above 0 and up to 1
+ * @returns whether any name was deleted. The needed blobs are updated before the call resolves
  */
 export type ReleaseNames = (project: string, kind: NameKind, part: number) => Promise<boolean>;
 
 export interface EvictionDependencies extends SurveyDependencies {
   readonly needed: SurveyDependencies['needed'] & Pick<NeededBlobs, 'crowding'>;
   readonly quotas: () => NeededBlobs['quotas'];
-  /** For each blob, whether its other copies are where they should be, so that this one may be evicted. */
+  /** Returns for each blob whether its other copies are where they should be, so that this copy may be evicted. */
   readonly mayEvict: (names: readonly BlobName[]) => Promise<readonly boolean[]>;
-  /** False when the blob is needed after all or already gone. */
+  /** Removes a blob. Returns false if it is needed after all or already gone. */
   readonly remove: (name: BlobName) => Promise<boolean>;
   readonly releaseNames: ReleaseNames;
 }
 
-/** The part of the names that gives way when they have too many files or folders. */
+/** The fraction of the names that gives way when they have too many files or folders. */
 const CROWDING_PART = 1 / 2;
 
 /**
- * Frees space as `chooseLosses` decides. Never evicts blobs that are needed, nor blobs that lack a copy on another member
- * which is far from full.
+ * Frees space as `chooseLosses` decides. A blob is never evicted if it is needed, or if it lacks a copy on another
+ * member that is far from full.
  */
 export class Eviction {
   readonly #dependencies: EvictionDependencies;
@@ -45,12 +45,15 @@ export class Eviction {
     this.#surveyor = new Surveyor(dependencies, limits);
   }
 
-  /** Blobs evicted since the start. */
+  /** The number of blobs that were evicted since the start. */
   get evicted(): number {
     return this.#evicted;
   }
 
-  /** Null while the needed blobs are unknown. Counting a large store can take minutes. */
+  /**
+   * Returns what the blobs are used for, or null while the needed blobs are unknown. For a large store this can take
+   * minutes.
+   */
   async usage(): Promise<SpaceUsage | null> {
     return (await this.#surveyor.current())?.usage ?? null;
   }
@@ -59,7 +62,10 @@ export class Eviction {
     await this.#surveyor.stop();
   }
 
-  /** Calls must not overlap. @returns the number of bytes freed; less than requested when the remaining blobs must stay */
+  /**
+   * Evicts blobs to end a shortage. Calls must not overlap.
+   * @returns the number of bytes freed, which is less than requested if the remaining blobs must stay
+   */
   async free({ bytes, least }: Shortage): Promise<number> {
     const { capacityBytes, quotas, now } = this.#dependencies;
     if (now() < this.#pausedUntil) return 0;
@@ -84,7 +90,10 @@ export class Eviction {
     return freed;
   }
 
-  /** While names have too many files or folders, the inputs of jobs are not marked, or nothing can be evicted at all. */
+  /**
+   * Deletes names while they have too many files or folders. Until then, either the inputs of jobs are not marked or
+   * nothing can be evicted at all.
+   */
   async releaseCrowding(): Promise<void> {
     const { needed, releaseNames } = this.#dependencies;
     await needed.mark();
@@ -101,8 +110,8 @@ export class Eviction {
   }
 
   /**
-   * Stops when the wanted bytes are free, and when names were deleted, because only a survey finds their blobs.
-   * @returns the bytes freed
+   * Carries out the losses in order, and returns the number of bytes freed. Stops once the wanted bytes are free, or
+   * once names were deleted, because only a new survey finds their blobs.
    */
   async #applyLosses(survey: Survey, losses: readonly Loss<SurveyedHolding>[], wanted: number): Promise<number> {
     let bytes = 0;
@@ -128,7 +137,10 @@ export class Eviction {
     return await this.#dependencies.releaseNames(holding.project, kind, part);
   }
 
-  /** Evicts the oldest blobs of a holding. If it has too few that may go, it counts as empty. @returns the bytes freed */
+  /**
+   * Evicts the oldest blobs of a holding, and returns the number of bytes freed. A holding with too few blobs that may
+   * be evicted counts as empty afterwards.
+   */
   async #evict({ holding, bytes }: Loss<SurveyedHolding>): Promise<number> {
     const { index, needed } = this.#dependencies;
     const key = keyOf(holding);
@@ -165,12 +177,18 @@ export class Eviction {
   }
 }
 
-/** The blobs of deleted names must go before recent ones, even if that means waiting for the survey that finds them. */
+/**
+ * Returns the holdings that may give way now. The blobs of deleted names must be evicted before recent blobs, even if
+ * that means waiting for the survey that finds them.
+ */
 function holdingsToOffer({ holdings, hasReleasedNames }: Survey): readonly SurveyedHolding[] {
   return hasReleasedNames ? holdings.filter(({ age }) => age === 'expired' || age === 'usual') : holdings;
 }
 
-/** Removes up to twice the required bytes from the list, because some of the blobs may have to stay. */
+/**
+ * Removes and returns enough blobs from the front of the list for twice the required bytes, because some of them may
+ * have to stay.
+ */
 function takeEnough(blobs: UsedBlob[], bytes: number): readonly UsedBlob[] {
   let sum = 0;
   const last = blobs.findIndex(({ size }) => (sum += size) >= bytes * 2);

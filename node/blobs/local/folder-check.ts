@@ -54,7 +54,7 @@ export class FolderCheck {
     this.#stopped = true;
   }
 
-  /** Most folders of a small store do not exist, and no blobs are indexed for them. */
+  /** Yields the shards that have a folder or indexed blobs. In a small store, most shards have neither. */
   async *#shardsInUse(): AsyncGenerator<Shard> {
     const { store, disk } = this.#dependencies;
     const { folder, shards } = store.layout;
@@ -73,7 +73,7 @@ export class FolderCheck {
   async #checkShard(shard: Shard, packs: ReadonlySet<number>, found: { added: number; gone: number }): Promise<void> {
     const { store, disk } = this.#dependencies;
     const files = (await disk.list(shard.path)).flatMap((entry) => nameOfFile(shard, entry.name) ?? []);
-    const there = new Set(files.map(({ hash }) => hash));
+    const onDisk = new Set(files.map(({ hash }) => hash));
     const rows = await store.index.listByPrefix(shard.function, shard.digits);
     const known = new Set(rows.map(({ name }) => name.hash));
     let looked = 0;
@@ -85,9 +85,9 @@ export class FolderCheck {
       if ((looked += 1) % this.#limits.checkedFiles === 0) await nextTurn();
     }
     for (const { name, inline, packed } of rows) {
-      const isThere = inline || (packed === undefined ? there.has(name.hash) : packs.has(packed.pack));
+      const isOnDisk = inline || (packed === undefined ? onDisk.has(name.hash) : packs.has(packed.pack));
       // The file may have appeared since the folder was listed, so the store checks again.
-      if (!isThere && (await store.forgetIfGone(name))) found.gone += 1;
+      if (!isOnDisk && (await store.forgetIfGone(name))) found.gone += 1;
     }
     await nextTurn();
   }

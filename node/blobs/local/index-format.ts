@@ -11,13 +11,13 @@ export const LETTERS = { blob: 0x62, bytes: 0x64, use: 0x75, note: 0x6e, pack: 0
 const USE_BYTES = 8;
 export const PACK_ID_BYTES = 6;
 
-/** @returns the offset after the name */
+/** Writes a name at the offset `at`, and returns the offset after it. */
 export function writeName(target: Buffer, at: number, { function: digestFunction, hash }: BlobName): number {
   target[at] = DIGEST_FUNCTIONS[digestFunction].code;
   return at + 1 + target.write(hash, at + 1, 'hex');
 }
 
-/** @param gap bytes between the letter and the name, for the caller to fill */
+/** Encodes a letter and a name, with `gap` bytes between them for the caller to fill. */
 function encodeKey(letter: number, name: BlobName, gap = 0): Buffer {
   const key = Buffer.allocUnsafe(2 + gap + DIGEST_FUNCTIONS[name.function].hashBytes);
   key[0] = letter;
@@ -35,7 +35,7 @@ function readU64(bytes: Buffer, at: number): number {
   return bytes.readUInt32BE(at) * 2 ** 32 + bytes.readUInt32BE(at + 4);
 }
 
-/** Null for an unknown digest function or too few bytes. */
+/** Decodes a name, or returns null if the digest function is unknown or there are too few bytes. */
 export function readName(bytes: Uint8Array): BlobName | null {
   const found = FUNCTION_OF.get(bytes[0] ?? 0);
   if (found === undefined) return null;
@@ -53,27 +53,30 @@ export function blobKey(name: BlobName): Buffer {
   return encodeKey(LETTERS.blob, name);
 }
 
-/** The key of an inline blob's bytes. They are stored apart from the rows, which are scanned. */
+/** Returns the key of an inline blob's bytes. They are stored apart from the rows, because the rows are scanned. */
 export function bytesKey(name: BlobName): Buffer {
   return encodeKey(LETTERS.bytes, name);
 }
 
 /**
- * The key prefix of all blobs whose hash starts with these digits.
+ * Returns the key prefix of all blobs whose hash starts with these digits.
  * @param digits an even number of hexadecimal digits
  */
 export function hashPrefixKey(digestFunction: DigestFunction, digits: string): Buffer {
   return Buffer.concat([Buffer.of(LETTERS.blob, DIGEST_FUNCTIONS[digestFunction].code), Buffer.from(digits, 'hex')]);
 }
 
-/** Sorts blobs by last use. @param lastUse milliseconds since the epoch */
+/**
+ * Returns the key that sorts a blob by its last use.
+ * @param lastUse milliseconds since the epoch
+ */
 export function useKey(name: BlobName, lastUse: number): Buffer {
   const key = encodeKey(LETTERS.use, name, USE_BYTES);
   writeU64(key, 1, lastUse);
   return key;
 }
 
-/** The prefix of the keys that `useKey` makes for this time. */
+/** Returns the prefix of the keys that `useKey` makes for this time. */
 export function usesAt(lastUse: number): Buffer {
   const head = Buffer.allocUnsafe(1 + USE_BYTES);
   head.writeUInt8(LETTERS.use, 0);
@@ -81,7 +84,7 @@ export function usesAt(lastUse: number): Buffer {
   return head;
 }
 
-/** The name and the time in a key made by `useKey`; null when it cannot be parsed. */
+/** Returns the name and the time in a key made by `useKey`, or null if the key cannot be parsed. */
 export function readUseKey(key: Uint8Array): { readonly name: BlobName; readonly lastUse: number } | null {
   const bytes = Buffer.from(key.buffer, key.byteOffset, key.byteLength);
   const name = bytes.length < 1 + USE_BYTES ? null : readName(bytes.subarray(1 + USE_BYTES));
@@ -98,7 +101,7 @@ export function noteKey(name: string): Buffer {
   return Buffer.concat([Buffer.of(LETTERS.note), Buffer.from(name)]);
 }
 
-/** The first key after all keys with this prefix. */
+/** Returns the first key after all keys with this prefix. */
 export function keyAfterPrefix(prefix: Uint8Array): Buffer {
   const end = Buffer.from(prefix);
   for (let at = end.length - 1; at >= 0; at -= 1) {
@@ -115,13 +118,13 @@ export function keyAfterPrefix(prefix: Uint8Array): Buffer {
 export interface BlobRow {
   readonly size: number;
   /**
-   * Milliseconds since the epoch; a blob that must be kept until some time has that future time here. The lowest value
-   * is evicted first.
+   * The time of the last use, in milliseconds since the epoch. A blob with a retention has the end of that retention
+   * here, which lies in the future. The lowest value is evicted first.
    */
   readonly lastUse: number;
-  /** The bytes are stored in the index and not in a file. */
+  /** Whether the bytes are stored in the index instead of a file. */
   readonly inline: boolean;
-  /** The bytes are in a pack, at this offset, and not in a file of their own. */
+  /** The pack and the offset of the bytes, if they are in a pack instead of a file of their own. */
   readonly packed?: { readonly pack: number; readonly at: number };
 }
 
@@ -130,7 +133,7 @@ const PLACES = { file: 1, inline: 2, pack: 3 } as const;
 const ROW_BYTES = 1 + 8 + 8;
 const PACKED_ROW_BYTES = ROW_BYTES + PACK_ID_BYTES + 4;
 
-/** Whether the blob is in a file of its own. */
+/** Returns whether the blob is in a file of its own. */
 export function hasFile({ inline, packed }: BlobRow): boolean {
   return !inline && packed === undefined;
 }
@@ -164,7 +167,7 @@ export function readRow(value: Uint8Array): BlobRow {
   return { size, lastUse, inline: false, packed };
 }
 
-/** The note `totals`. */
+/** The number and total size of the blobs in the index, which are stored in the note `totals`. */
 export interface Totals {
   readonly blobs: number;
   readonly bytes: number;

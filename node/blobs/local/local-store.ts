@@ -41,16 +41,16 @@ export interface StoreHooks {
   readonly quotas: EvictionDependencies['quotas'];
   readonly releaseNames: EvictionDependencies['releaseNames'];
   readonly expectShare: SpaceDependencies['expectShare'];
-  /** Whether the copies on other nodes allow the eviction. */
+  /** Returns for each blob whether the copies on other nodes allow its eviction. */
   readonly mayEvict: (names: readonly BlobName[]) => Promise<readonly boolean[]>;
-  /** Frees space in place of the rule for space, once the disk is the cache of a bucket. */
+  /** Returns the cache that frees space in place of the rule for space, or null unless the disk caches a bucket. */
   readonly cache: () => Pick<Eviction, 'free'> | null;
   readonly onLost: (name: BlobName, size: number) => void;
-  /** A pack could not be restored or rewritten. */
+  /** Called when a pack could not be restored or rewritten. */
   readonly onPackFault: (fault: Fault) => void;
 }
 
-/** For a single node: no blob has to be on another one. */
+/** The hooks of a single node, on which no blob needs a copy elsewhere. */
 const STANDALONE_HOOKS: StoreHooks = {
   needed: { mark: async () => true, has: () => false, forgetStale: () => false, parts: () => [], crowding: () => [] },
   quotas: () => new Map(),
@@ -147,14 +147,14 @@ export class LocalStore {
     this.#batches = new BatchPuts({ ...putting, packs: this.packs, makeDurable }, limits);
   }
 
-  /** To be called once no earlier version can open the data folder. */
+  /** Enables packs. Call it only once no earlier version can open the data folder. */
   allowPacks(): void {
     this.#batches.allowPacks();
   }
 
   /**
-   * Frees the space of blobs that were removed from packs, where that is cheap or they take too much.
-   * @param wastedBytes how much of it may stay at most
+   * Frees the space of blobs that were removed from packs, where that is cheap or they occupy too much.
+   * @param wastedBytes the maximum number of such bytes that may stay
    */
   async reclaim(wastedBytes = Number.POSITIVE_INFINITY): Promise<void> {
     if (this.index.wastedBytes <= 0) return;
@@ -168,7 +168,8 @@ export class LocalStore {
       await this.reclaim();
       return freed;
     }
-    // The disk gains room only when packs are rewritten. What was removed earlier goes before any blob does.
+    // The disk gains room only when packs are rewritten. The space of blobs that were removed earlier is reclaimed
+    // before any blob is evicted.
     const wasted = this.index.wastedBytes;
     await this.reclaim(Math.max(0, wasted - shortage.bytes));
     const reclaimed = wasted - this.index.wastedBytes;
@@ -183,47 +184,57 @@ export class LocalStore {
     this.#hooks = { ...STANDALONE_HOOKS, ...hooks };
   }
 
-  /** Whether each blob is protected from eviction, or that is not known. Finding out may ask other members. */
+  /**
+   * Returns for each blob whether it is protected from eviction, and true if that is unknown. The call may ask other
+   * members.
+   */
   async areNeeded(blobs: readonly { readonly name: BlobName; readonly size: number }[]): Promise<readonly boolean[]> {
     const { needed } = this.#hooks;
     const isKnown = await needed.mark();
     return blobs.map(({ name, size }) => !isKnown || needed.has(name, size));
   }
 
-  /** The most that the blobs can have now. Other files on the disk may leave less than the space for blobs. */
+  /**
+   * The maximum total size that the blobs can have now. Other files on the disk may reduce it below the space for
+   * blobs.
+   */
   get capacityBytes(): number {
     return Math.min(this.space.bytes, this.index.bytes + this.disk.roomNow(this.layout.folder).free);
   }
 
-  /** Blobs found to be damaged since the start. */
+  /** The number of blobs that were found damaged since the start. */
   get damaged(): number {
     return this.#stored.damaged;
   }
 
-  /** From now on the index is complete. */
+  /** Records that the folder check has finished, so that the index is complete from now on. */
   foldersChecked(): void {
     this.#stored.foldersChecked();
   }
 
-  /** Null when the blob is not on this node. */
+  /** Returns the size of a blob, or null if it is not on this node. */
   async stat(name: BlobName): Promise<{ readonly size: number } | null> {
     const row = await this.#stored.find(name);
     return row === null ? null : { size: row.size };
   }
 
-  /** The size of each blob, null for those that are absent. Only the index is read once the folders are checked. */
+  /**
+   * Returns the size of each blob, or null for one that is absent. After the folder check, this reads only the index.
+   */
   async sizes(names: readonly BlobName[]): Promise<readonly (number | null)[]> {
     return (await this.#stored.rows(names)).map((row) => row?.size ?? null);
   }
 
-  /** Like `sizes`, and records a use of each blob that is present, because the caller relies on them. */
+  /**
+   * Returns the sizes as `sizes` does, and records a use of each blob that is present, because the caller relies on it.
+   */
   async useAll(names: readonly BlobName[], acknowledge: Acknowledge): Promise<readonly (number | null)[]> {
     const rows = await this.useRows(names);
     if (acknowledge === 'durable') await this.#puts.makeDurable(names.filter((_, at) => rows[at] !== null));
     return rows.map((row) => row?.size ?? null);
   }
 
-  /** Like `useAll` for blobs that need not be durable. @returns their rows as they were before this use */
+  /** Records a use of blobs that need not be durable, and returns their rows as they were before this use. */
   async useRows(names: readonly BlobName[]): Promise<readonly (BlobRow | null)[]> {
     await this.#stored.recheckAfterLoss(names);
     const rows = await this.#stored.use(names, 'reported');
@@ -232,8 +243,9 @@ export class LocalStore {
   }
 
   /**
-   * The verified bytes of small blobs, in order, and a use of each. Null for a blob that is absent, damaged, of another size
-   * or larger than `shortBytes`. The results may share buffers, and the caller limits their sum.
+   * Returns the verified bytes of small blobs in order, and records a use of each. The result is null for a blob that
+   * is absent, damaged, of another size or larger than `shortBytes`. The results may share buffers, and the caller must
+   * limit their total size.
    */
   async readMany(names: readonly WantedBlob[]): Promise<readonly (Uint8Array | null)[]> {
     const rows = await this.#stored.use(names, 'read');
@@ -241,14 +253,15 @@ export class LocalStore {
     return await this.#stored.readMany(names, wanted);
   }
 
-  /** Like `readMany`, but this does not count as a use. */
+  /** Reads as `readMany` does, but records no use. */
   async readManyUnused(names: readonly BlobName[]): Promise<readonly (Uint8Array | null)[]> {
     return await this.#stored.readMany(names, await this.#stored.rows(names));
   }
 
   /**
-   * Like `put` for each of many blobs of at most `shortBytes`. The caller limits their sum to some MiB.
-   * @throws Rejection `storageFull`; Fault `diskFull`, `diskFailed`. Some of the blobs may be stored then
+   * Stores many blobs of at most `shortBytes` each. The caller must limit their total size to a few MiB.
+   * @throws Rejection `storageFull`; Fault `diskFull`, `diskFailed`. Some of the blobs may remain stored after a
+   *   failure
    */
   async putMany(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
     for (const { name } of blobs) this.#noteIfKept(name, options.keepUntil);
@@ -281,14 +294,17 @@ export class LocalStore {
     return await this.#puts.addVerified(name, file, options);
   }
 
-  /** @throws Rejection `notFound`, `invalidRequest`; while reading Fault `corrupt`, `diskFailed` */
+  /**
+   * Opens a blob on this node for reading.
+   * @throws Rejection `notFound`, `invalidRequest`; while reading Fault `corrupt`, `diskFailed`
+   */
   async open(name: BlobName, range: ByteRange): Promise<OpenBlob> {
     const opened = await this.openIfHere(name, range);
     if (opened !== null) return opened;
     throw new Rejection('notFound', `there is no blob ${formatName(name)}`);
   }
 
-  /** Like `open`, but returns null instead of throwing `notFound`. */
+  /** Opens a blob as `open` does, but returns null instead of throwing `notFound`. */
   async openIfHere(name: BlobName, range: ByteRange): Promise<OpenBlob | null> {
     const [row = null] = await this.#stored.use([name], 'read');
     if (row === null || !(await this.#stored.isInPlace(name, row))) return null;
@@ -303,14 +319,16 @@ export class LocalStore {
     return { size, stream: verified(stream, name, () => this.setAside(name)) };
   }
 
-  /** The unverified bytes as they are on the disk; null when the blob is absent. This does not count as a use. */
+  /**
+   * Streams the unverified bytes as they are on the disk, or returns null if the blob is absent. No use is recorded.
+   */
   async readUnchecked(name: BlobName): Promise<AsyncIterable<Uint8Array> | null> {
     const row = await this.index.row(name);
     if (row === null || !(await this.#stored.isInPlace(name, row))) return null;
     return this.#stored.bytesOf(name, row);
   }
 
-  /** Counts as storing the blob again. @returns false when the blob is absent */
+  /** Records a use as if the blob were stored again. Returns false if the blob is absent. */
   async use(name: BlobName, keepUntil: number | null, project?: string): Promise<boolean> {
     this.#noteIfKept(name, keepUntil);
     const [row] = await this.#stored.use([name], 'stored', { keepUntil, project });
@@ -318,8 +336,8 @@ export class LocalStore {
   }
 
   /**
-   * Checks the disk, and keeps `remove` from taking the blob for `forMs`, because the caller may remove its own copy. It
-   * can still be evicted: many new blobs are pinned, and they would fill a busy store.
+   * Checks that the blob is on the disk, and keeps `remove` from removing it for `forMs`, because the caller may remove
+   * its own copy. A pinned blob can still be evicted: many new blobs are pinned, and they would fill a busy store.
    * @returns whether the blob is present
    */
   async pin(name: BlobName, forMs: number): Promise<boolean> {
@@ -331,17 +349,17 @@ export class LocalStore {
     });
   }
 
-  /** Removes a copy that this node need not hold. @returns false when it is absent or pinned */
+  /** Removes a copy that this node need not hold. Returns false if it is absent or pinned. */
   async remove(name: BlobName): Promise<boolean> {
     return await this.#removeUnless(name, () => this.#pins.has(name));
   }
 
-  /** Removes a copy unless it was stored or used again. @returns false when it is absent or has another last use */
+  /** Removes a copy unless it was stored or used again. Returns false if it is absent or has another last use. */
   async removeUnused(name: BlobName, lastUse: number): Promise<boolean> {
     return await this.#removeUnless(name, (row) => row.lastUse !== lastUse);
   }
 
-  /** Makes outputs and logs count as used now, instead of as kept until later, unless they were stored again. */
+  /** Ends the retention of outputs and logs by setting their last use to now, unless they were stored again. */
   async endRetention(blobs: readonly IndexedBlob[]): Promise<void> {
     if (blobs.length === 0) return;
     const names = blobs.map(({ name }) => name);
@@ -378,7 +396,7 @@ export class LocalStore {
     });
   }
 
-  /** Adds a file that is in its place but not in the index. For the folder check. */
+  /** Adds a file that the folder check has found in its place but not in the index. */
   async addToIndex(name: BlobName): Promise<void> {
     await this.#locks.run(name, () => this.#stored.addFile(name));
   }

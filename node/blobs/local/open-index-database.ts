@@ -48,8 +48,8 @@ export interface OpenedIndex {
 }
 
 /**
- * Opens the database of the blob index. A damaged one is rebuilt from its intact rows, and loses its store id. The folder
- * check then adds the files and packs that it lacks.
+ * Opens the database of the blob index. A damaged database is rebuilt from its intact rows, and loses its store id. The
+ * folder check then adds the files and packs that it lacks.
  * @param now milliseconds since the epoch
  * @throws Fault `diskFull`, `diskFailed`; Rejection `conflict`
  */
@@ -64,7 +64,10 @@ export async function openIndexDatabase(location: string, now: () => number): Pr
   }
 }
 
-/** A lack of space, memory or file descriptors says nothing about the index, but a bad sector does. */
+/**
+ * Returns whether the error shows that the index is damaged. A lack of space, memory or file descriptors does not, but
+ * a bad sector does.
+ */
 function isAboutData(error: unknown): error is Fault {
   return error instanceof Fault && (error.causedBy !== 'machine' || BAD_SECTOR.test(error.message));
 }
@@ -79,7 +82,7 @@ async function expectIntact(location: string): Promise<void> {
   }
 }
 
-/** Returns null if nothing can be recovered. */
+/** Rebuilds the index from what can be salvaged. Returns null if nothing can be recovered. */
 async function openRebuilt(location: string, now: () => number): Promise<IndexDatabase | null> {
   let database: IndexDatabase | null = null;
   try {
@@ -150,6 +153,7 @@ function rowOrNull(value: Uint8Array | undefined): BlobRow | null {
   try {
     return value === undefined ? null : readRow(value);
   } catch {
+    // A row that cannot be read is damaged, and the rebuild treats it as absent.
     return null;
   }
 }

@@ -13,7 +13,7 @@ export interface OpenStoreOptions {
   readonly limits?: Partial<BlobLimits>;
   /** Milliseconds since the epoch; by default the system clock. */
   readonly now?: () => number;
-  /** Replaced in tests. */
+  /** The file operations to use; tests replace them. */
   readonly disk?: Disk;
 }
 
@@ -48,8 +48,8 @@ async function makeFolders(disk: Disk, layout: BlobLayout): Promise<void> {
   await disk.syncFolder(layout.folder);
 }
 
-/** Not empty, because an empty file needs no block on the disk. */
-const BYTES = Buffer.alloc(4096, 1);
+/** The content of the file that `checkDisk` writes. An empty file would need no block on the disk. */
+const PROBE_BYTES = Buffer.alloc(4096, 1);
 
 /**
  * Writes a small file in the same way as a blob, and removes it.
@@ -66,12 +66,13 @@ export async function checkDisk(
   try {
     const file = await disk.create(path);
     try {
-      await file.write(BYTES);
+      await file.write(PROBE_BYTES);
       await file.sync();
     } finally {
       await file.close();
     }
   } finally {
+    // A failure here must not replace the result of the check. The folder `incoming` is emptied at the next start.
     await disk.remove(path).catch(() => undefined);
   }
 }

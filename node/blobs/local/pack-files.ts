@@ -17,7 +17,7 @@ export const PACK_HEAD_BYTES = MAGIC.length + NUMBER_BYTES;
 
 export interface PackEntry {
   readonly name: BlobName;
-  /** The offset of its bytes in the file. */
+  /** The offset of the blob's bytes in the file. */
   readonly at: number;
   readonly size: number;
 }
@@ -26,7 +26,7 @@ export function bytesIn(blobs: readonly HeldBlob[]): number {
   return blobs.reduce((sum, { bytes }) => sum + bytes.length, 0);
 }
 
-/** @returns the start of the file, which the bytes of the blobs follow */
+/** Encodes the start of a pack's file, which the bytes of the blobs follow, and returns it with the entries. */
 export function encodePackTable(blobs: readonly HeldBlob[]): { readonly start: Buffer; readonly entries: PackEntry[] } {
   const tableBytes = blobs.reduce((sum, { name }) => sum + entryBytes(name), 0);
   const start = Buffer.allocUnsafe(PACK_HEAD_BYTES + tableBytes);
@@ -40,7 +40,7 @@ export function encodePackTable(blobs: readonly HeldBlob[]): { readonly start: B
   return { start, entries };
 }
 
-/** The offset at which the table ends; null when this is not the start of a pack. */
+/** Returns the offset at which the table ends, or null if `head` is not the start of a pack. */
 export function endOfTable(head: Uint8Array): number | null {
   const bytes = Buffer.from(head.buffer, head.byteOffset, head.byteLength);
   if (bytes.length < PACK_HEAD_BYTES || bytes.toString('latin1', 0, MAGIC.length) !== MAGIC) return null;
@@ -48,8 +48,9 @@ export function endOfTable(head: Uint8Array): number | null {
 }
 
 /**
- * The entries up to the first one that cannot be read. Only the hash of its bytes shows whether an entry is right.
- * @param start the file, at least to the end of its table
+ * Decodes the entries up to the first one that cannot be read. Only the hash of its bytes shows whether an entry is
+ * right.
+ * @param start the start of the file, at least to the end of its table
  */
 export function decodePackTable(start: Uint8Array): readonly PackEntry[] {
   let at = endOfTable(start) ?? 0;
@@ -74,12 +75,12 @@ function entryBytes(name: BlobName): number {
 const GAP_BYTES = 4096;
 const FILE_NAME = new RegExp(`^[0-9a-f]{${PACK_ID_BYTES * 2}}$`);
 
-/** Random, so that a row which outlives its pack never leads into another one. */
+/** Returns a random id, so that a row which outlives its pack never leads into another one. */
 export function newPackId(): number {
   return randomInt(2 ** (PACK_ID_BYTES * 8) - 1);
 }
 
-/** The files of packs. A file never changes once rows refer to it. Throws Fault `diskFull`, `diskFailed`. */
+/** The files of packs. A file never changes once rows refer to it. The methods throw Fault `diskFull`, `diskFailed`. */
 export class PackFiles {
   readonly #disk: Disk;
   readonly #store: string;
@@ -97,7 +98,7 @@ export class PackFiles {
     return files.flatMap(({ name }) => (FILE_NAME.test(name) ? [Number.parseInt(name, 16)] : []));
   }
 
-  /** Durable afterwards. Nothing is left after a failure. */
+  /** Writes a pack durably. After a failure, the file is removed. */
   async write(pack: number, parts: readonly Uint8Array[]): Promise<void> {
     await this.#makeFolder();
     const file = await this.#disk.create(this.#pathOf(pack));
@@ -106,6 +107,7 @@ export class PackFiles {
       await file.sync();
       await this.#disk.syncFolder(this.#folder);
     } catch (error) {
+      // The caller needs the error of the write. A file that stays has no record, so the next folder check examines it.
       await this.remove(pack).catch(() => {});
       throw error;
     } finally {
@@ -113,7 +115,7 @@ export class PackFiles {
     }
   }
 
-  /** The process that wrote the file may have ended before it was durable. */
+  /** Makes a pack durable, because the process that wrote it may have ended before doing so. */
   async sync(pack: number): Promise<void> {
     const file = await this.#disk.open(this.#pathOf(pack));
     try {
@@ -124,7 +126,7 @@ export class PackFiles {
     await this.#disk.syncFolder(this.#folder);
   }
 
-  /** What can be read of the table, without entries beyond the end of the file. */
+  /** Returns the readable entries of the table, without those that extend beyond the end of the file. */
   async entries(pack: number): Promise<readonly PackEntry[]> {
     const fileBytes = (await this.#disk.size(this.#pathOf(pack))) ?? 0;
     const start = (size: number): Uint8Array => this.read(pack, [{ at: 0, size }])[0] ?? new Uint8Array();
@@ -133,7 +135,8 @@ export class PackFiles {
   }
 
   /**
-   * Reads synchronously. The bytes are not checked; they are shorter than requested where the file ends or is gone.
+   * Reads parts of a pack synchronously, without verifying them. A result is shorter than requested if the file ends
+   * early or is gone.
    * @returns views of shared buffers, in the order of the parts
    */
   read(pack: number, parts: readonly Pick<PackEntry, 'at' | 'size'>[]): Uint8Array<ArrayBuffer>[] {

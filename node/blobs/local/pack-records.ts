@@ -2,13 +2,15 @@ import type { Database } from '../../platform/fs/database.ts';
 import { LETTERS, PACK_ID_BYTES, packKey } from './index-format.ts';
 
 export interface PackRecord {
-  /** The bytes of all blobs that were written to the pack. */
+  /** The total size of all blobs that were written to the pack. */
   readonly bytes: number;
-  /** The bytes of those whose rows still lead there. */
+  /** The total size of the blobs whose rows still point to the pack. */
   readonly live: number;
 }
 
-/** A new record, null for none, or the bytes by which `live` changes. */
+/**
+ * A change to the record of a pack: a new record, null to delete it, or the number of bytes by which `live` changes.
+ */
 export type PackChange = readonly [pack: number, change: PackRecord | null | number];
 
 export type Operation =
@@ -32,7 +34,7 @@ export class PackRecords {
     return records;
   }
 
-  /** @returns `written` must be called once the operations are */
+  /** Returns the database operations for these changes. The caller must call `written` once they have been written. */
   prepare(changes: readonly PackChange[]): { readonly operations: Operation[]; readonly written: () => void } {
     const changed = new Map<number, PackRecord | null>();
     for (const [pack, change] of changes) {

@@ -21,7 +21,7 @@ export interface PacksDependencies {
 
 export interface PackedBlob extends HeldBlob {
   readonly lastUse: number;
-  /** Its row so far; null for a new blob. */
+  /** The blob's current row, or null for a new blob. */
   readonly before: BlobRow | null;
 }
 
@@ -29,13 +29,16 @@ interface FoundEntry extends PackEntry {
   readonly row: BlobRow | null;
 }
 
-/** A pack of which this part is removed blobs is rewritten in any case: that copies fewer bytes than it frees. */
+/**
+ * A pack is always rewritten once removed blobs make up this fraction of it, because that copies fewer bytes than it
+ * frees.
+ */
 const SPARSE_PART = 1 / 2;
 
 /** Files that hold many small blobs each (docs/internals/formats.md#packs). */
 export class Packs {
   readonly #dependencies: PacksDependencies;
-  /** Files without a record in the index, which was lost or may not have been written. */
+  /** The packs whose files have no record in the index, because the record was lost or never written. */
   readonly #unknown: Set<number>;
   readonly #reported = new Set<number>();
   readonly #tidying = new Semaphore(1);
@@ -61,7 +64,7 @@ export class Packs {
     await index.setAll(changes, { project, sync: true, created: { pack, bytes: bytesIn(blobs), live: 0 } });
   }
 
-  /** Adds the intact blobs of packs without a record to the index. @returns the number of blobs added */
+  /** Adds the intact blobs of packs without a record to the index, and returns their number. */
   async restore(): Promise<number> {
     let added = 0;
     for (const pack of this.#unknown) {
@@ -93,7 +96,10 @@ export class Packs {
     this.#isStopped = true;
   }
 
-  /** A pack that cannot be read must not block the others, and with them the folder check or every put on a full node. */
+  /**
+   * Returns a handler that reports a pack's Fault once and skips the pack. An unreadable pack must not block the
+   * others, and with them the folder check or every put on a full node.
+   */
   #skipping(pack: number): (error: unknown) => null {
     return (error) => {
       if (!(error instanceof Fault)) throw error;
@@ -107,10 +113,8 @@ export class Packs {
     const { index, files, now } = this.#dependencies;
     await files.sync(pack);
     return await this.#withEntries(pack, async (entries) => {
-      const absent = await this.#intact(
-        pack,
-        entries.filter(({ row }) => row === null),
-      );
+      const unindexed = entries.filter(({ row }) => row === null);
+      const absent = await this.#readIntact(pack, unindexed);
       const changes = absent.map(({ name, at, size }): RowChange => {
         return { name, before: null, row: { size, lastUse: now(), inline: false, packed: { pack, at } } };
       });
@@ -122,14 +126,17 @@ export class Packs {
     });
   }
 
-  /** The rows decide what is moved, not the record of the pack: after a power loss its count may be wrong. */
+  /**
+   * Moves the live blobs of a pack into a new one. The rows decide what is moved, because the count in the pack's
+   * record may be wrong after a power loss.
+   */
   async #rewrite(pack: number): Promise<void> {
     const { index, files, setAside } = this.#dependencies;
     const damaged = await this.#withEntries(pack, async (entries) => {
       const live = entries.filter(({ row }) => row?.packed?.pack === pack);
-      // The rows know the place even if the table is damaged.
+      // The rows have the right offsets even if the table is damaged.
       const placed = live.map((entry) => ({ ...entry, at: entry.row?.packed?.at ?? 0, size: entry.row?.size ?? 0 }));
-      const intact = await this.#intact(pack, placed);
+      const intact = await this.#readIntact(pack, placed);
       const moved = intact.map(({ name, bytes, row }) => ({ name, bytes, before: row, lastUse: row?.lastUse ?? 0 }));
       if (moved.length > 0) await this.add(moved);
       const names = new Set(intact.map(({ name }) => name));
@@ -144,7 +151,7 @@ export class Packs {
     this.#reported.delete(pack);
   }
 
-  /** Holds the locks of all blobs of the pack. */
+  /** Runs `work` with the entries of a pack, while holding the locks of all its blobs. */
   async #withEntries<Result>(pack: number, work: (entries: FoundEntry[]) => Promise<Result>): Promise<Result> {
     const { index, files, locks } = this.#dependencies;
     const entries = [...new Map((await files.entries(pack)).map((entry) => [formatName(entry.name), entry])).values()];
@@ -155,7 +162,7 @@ export class Packs {
     });
   }
 
-  async #intact(pack: number, entries: readonly FoundEntry[]): Promise<(FoundEntry & HeldBlob)[]> {
+  async #readIntact(pack: number, entries: readonly FoundEntry[]): Promise<(FoundEntry & HeldBlob)[]> {
     const read = this.#dependencies.files.read(pack, entries);
     const blobs = entries.map((entry, at) => ({ ...entry, bytes: read[at] ?? new Uint8Array() }));
     const intact = await areIntact(blobs);

@@ -3,10 +3,10 @@ import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 /** Blobs that are not removed as surplus copies until some time, because other nodes rely on them. */
 export class Pins {
   readonly #now: () => number;
-  /** Name to the time in milliseconds until which the blob stays, oldest pin first. */
+  /** The end of each pin in milliseconds since the epoch, by the name of its blob, oldest pin first. */
   readonly #until = new Map<string, number>();
 
-  /** @param now milliseconds since the epoch */
+  /** @param now returns the time in milliseconds since the epoch */
   constructor(now: () => number) {
     this.#now = now;
   }

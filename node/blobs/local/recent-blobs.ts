@@ -2,8 +2,9 @@ import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 
 /**
- * The blobs with a time to be kept that were stored or reported as present in the last minutes. The index has only the
- * end of that time. An output with a short one would otherwise be evicted before the end of its job is committed.
+ * Remembers which blobs with a retention were stored or reported as present in the last minutes. The index has only the
+ * end of the retention, so an output with a short one would otherwise be evicted before the end of its job is
+ * committed.
  */
 export class RecentBlobs {
   readonly #now: () => number;
@@ -12,7 +13,7 @@ export class RecentBlobs {
   #newer = new Map<string, number>();
   #older = new Map<string, number>();
 
-  /** @param now milliseconds since the epoch */
+  /** @param now returns the time in milliseconds since the epoch */
   constructor(now: () => number, limits: Pick<BlobLimits, 'recentBlobs'>) {
     this.#now = now;
     this.#limits = limits;

@@ -15,7 +15,8 @@ export interface ScrubberDependencies {
 }
 
 const BATCH = 64;
-const PLACE = 'scrub';
+/** The note of the index that stores the position of the current round. */
+const POSITION_NOTE = 'scrub';
 
 /**
  * Reads all blobs repeatedly and slowly, and sets damaged ones aside, because disks lose data. The position of a round
@@ -32,7 +33,7 @@ export class Scrubber {
     this.#limits = limits;
   }
 
-  /** Bytes read since the start. */
+  /** The number of bytes that were read since the start. */
   get scrubbedBytes(): number {
     return this.#scrubbedBytes;
   }
@@ -56,10 +57,10 @@ export class Scrubber {
 
   async #round(): Promise<void> {
     const { store, now } = this.#dependencies;
-    const place = readPlace(await store.index.note(PLACE));
-    if (place.at === null && now() - place.since < this.#limits.scrubEveryMs) return;
-    const since = place.at === null ? now() : place.since;
-    for (let at = place.at; ;) {
+    const position = parsePosition(await store.index.note(POSITION_NOTE));
+    if (position.at === null && now() - position.since < this.#limits.scrubEveryMs) return;
+    const since = position.at === null ? now() : position.since;
+    for (let at = position.at; ;) {
       const batch = await store.index.listAfter(at, BATCH);
       if (batch.length === 0) break;
       for (const { name } of batch) {
@@ -67,9 +68,9 @@ export class Scrubber {
         await this.#scrub(name);
         at = name;
       }
-      await store.index.setNote(PLACE, `${since} ${at === null ? '' : formatName(at)}`);
+      await store.index.setNote(POSITION_NOTE, `${since} ${at === null ? '' : formatName(at)}`);
     }
-    await store.index.setNote(PLACE, `${since} `);
+    await store.index.setNote(POSITION_NOTE, `${since} `);
   }
 
   async #scrub(name: BlobName): Promise<void> {
@@ -94,8 +95,11 @@ export class Scrubber {
   }
 }
 
-/** The start of the round in milliseconds since the epoch, and the last blob that was read; null between two rounds. */
-function readPlace(note: string | null): { readonly since: number; readonly at: BlobName | null } {
+/**
+ * Parses the position of a round. `since` is its start in milliseconds since the epoch, and `at` is the last blob that
+ * was read, or null between two rounds.
+ */
+function parsePosition(note: string | null): { readonly since: number; readonly at: BlobName | null } {
   const [since = '0', at = ''] = (note ?? '').split(' ');
   return { since: Number(since), at: at === '' ? null : parseName(at) };
 }

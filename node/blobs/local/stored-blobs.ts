@@ -26,8 +26,8 @@ export interface StoredBlobsDependencies {
 type Keeping = Pick<PutOptions, 'keepUntil' | 'project'>;
 
 /**
- * A blob that is `stored` again, or `reported` as present to a client, is spared by an eviction in progress. One that is
- * only `read` is not, or readers could keep a full store from accepting anything.
+ * How a blob is used. An eviction in progress spares a blob that is `stored` again, or `reported` as present to a
+ * client. It does not spare a blob that is only `read`, or readers could keep a full store from accepting anything.
  */
 type UseKind = 'read' | 'reported' | 'stored';
 
@@ -37,7 +37,7 @@ const CHECKS_AT_ONCE = 16;
 
 /**
  * The blobs that are on the disk: their rows in the index, and their bytes, which are in the index, in packs or in
- * files. Finds out when the two differ.
+ * files. This class detects when the rows and the bytes disagree.
  */
 export class StoredBlobs {
   readonly #index: BlobIndex;
@@ -52,7 +52,7 @@ export class StoredBlobs {
   #damaged = 0;
   #endedEvictions = 0;
   #usedDuringEviction: Set<string> | null = null;
-  /** Milliseconds since the epoch. */
+  /** The time at which a blob was last found missing or damaged, in milliseconds since the epoch. */
   #lastLoss = Number.NEGATIVE_INFINITY;
 
   constructor({ index, files, packs, locks, now, onLost }: StoredBlobsDependencies, limits: BlobLimits) {
@@ -65,17 +65,20 @@ export class StoredBlobs {
     this.#limits = limits;
   }
 
-  /** Blobs found to be damaged since the start. */
+  /** The number of blobs that were found damaged since the start. */
   get damaged(): number {
     return this.#damaged;
   }
 
-  /** From now on the index is complete. */
+  /** Records that the folder check has finished, so that the index is complete from now on. */
   foldersChecked(): void {
     this.#checked = true;
   }
 
-  /** Records a use now, or until `keepUntil` for the project. @returns the rows, null for each blob that is absent */
+  /**
+   * Records a use of each blob at the current time, or at `keepUntil` if that is later.
+   * @returns the rows, with null for each blob that is absent
+   */
   async use(names: readonly BlobName[], kind: UseKind, keeping = UNKEPT): Promise<readonly (BlobRow | null)[]> {
     const { usesAtOnce } = this.#limits;
     const endedBefore = this.#endedEvictions;
@@ -95,7 +98,7 @@ export class StoredBlobs {
     return rows;
   }
 
-  /** Like `use`, for a caller that holds the locks of the names. */
+  /** Does the same as `use`, for a caller that holds the locks of the names. */
   async useLocked(names: readonly BlobName[], kind: UseKind, keeping: Keeping): Promise<readonly (BlobRow | null)[]> {
     const lastUse = this.lastUseFor(keeping);
     const rows = await this.#index.rows(names);
@@ -109,14 +112,15 @@ export class StoredBlobs {
     return rows;
   }
 
-  /** In milliseconds since the epoch. */
+  /** Returns the `lastUse` to record, in milliseconds since the epoch. */
   lastUseFor({ keepUntil }: Keeping): number {
     return Math.max(this.#now(), keepUntil ?? 0);
   }
 
   /**
-   * An eviction waits for other members between choosing a blob and removing it, and a client may come to rely on that
-   * blob meanwhile. The index cannot show that, because it does not record every use. The lock of `Space` must be held.
+   * Runs an eviction, and tracks which blobs are used meanwhile. An eviction waits for other members between choosing a
+   * blob and removing it, and a client may come to rely on the blob in that time. The index cannot show that, because
+   * it does not record every use. The caller must hold the lock of `Space`.
    */
   async duringEviction<Result>(evict: () => Promise<Result>): Promise<Result> {
     assert(this.#usedDuringEviction === null, 'evictions do not overlap');
@@ -129,7 +133,9 @@ export class StoredBlobs {
     }
   }
 
-  /** The caller holds the lock of the name. */
+  /**
+   * Returns whether a blob was stored or reported during the current eviction. The caller holds the lock of the name.
+   */
   wasUsedDuringEviction(name: BlobName): boolean {
     return this.#usedDuringEviction?.has(formatName(name)) === true;
   }
@@ -172,8 +178,8 @@ export class StoredBlobs {
   }
 
   /**
-   * Like `forgetIfGone` for each blob, but only if one was lost recently. What removed that one has probably removed
-   * others, and a client would otherwise learn of only a few with each attempt.
+   * Calls `forgetIfGone` for each blob, but only if a blob was lost recently. Whatever removed that blob has probably
+   * removed others, and a client would otherwise learn of only a few with each attempt.
    */
   async recheckAfterLoss(names: readonly BlobName[]): Promise<void> {
     if (this.#now() - this.#lastLoss >= this.#limits.checkAfterLossMs) return;
@@ -182,7 +188,7 @@ export class StoredBlobs {
     await forEachAtOnce(onDisk, CHECKS_AT_ONCE, (name) => this.forgetIfGone(name));
   }
 
-  /** Whether the row need not be written again for this use, in milliseconds since the epoch. */
+  /** Returns whether the row already covers a use at the time `use`, so that it need not be written again. */
   #isRecorded(row: BlobRow, kind: UseKind, use: number): boolean {
     return kind === 'stored' ? use <= row.lastUse : use - row.lastUse < this.#limits.touchEveryMs;
   }
@@ -196,14 +202,14 @@ export class StoredBlobs {
     if (bytes.length > 0) yield bytes;
   }
 
-  /** Of a small blob, in a buffer of their own. Empty when they are missing. */
+  /** Returns the unverified bytes of a small blob in a buffer of their own, which is empty if they are missing. */
   async #readUnchecked(name: BlobName, { size, inline, packed }: BlobRow): Promise<Uint8Array<ArrayBuffer>> {
     if (inline) return (await this.#index.bytesOf(name)) ?? new Uint8Array();
     if (packed === undefined) return this.#files.readSmall(name, size);
     return this.#packs.read(packed.pack, [{ at: packed.at, size }])[0] ?? new Uint8Array();
   }
 
-  /** Like `readSmall`; null also for large blobs. The results may share buffers. */
+  /** Reads each blob as `readSmall` does, and returns null for large blobs. The results may share buffers. */
   async readMany(names: readonly BlobName[], rows: readonly (BlobRow | null)[]): Promise<(Uint8Array | null)[]> {
     const small = names.flatMap((name, position) => {
       const row = rows[position] ?? null;
@@ -223,7 +229,10 @@ export class StoredBlobs {
     return results;
   }
 
-  /** Verified before the first byte is returned: an unsynced blob that the disk lost counts as never stored. */
+  /**
+   * Returns the verified bytes of a small blob, or null if it is absent or damaged. Because no byte is returned before
+   * the verification, an unsynced blob that the disk has lost counts as never stored.
+   */
   async readSmall(name: BlobName, known: BlobRow): Promise<Uint8Array<ArrayBuffer> | null> {
     for (let row: BlobRow | null = known; row !== null; row = await this.#index.row(name)) {
       const bytes = await this.#readVerified(name, row);
@@ -233,7 +242,10 @@ export class StoredBlobs {
     return null;
   }
 
-  /** The row of a blob, unless it is small and damaged. Reading a large one would take too long here. */
+  /**
+   * Returns the row of a blob, or null if it is absent, or small and damaged. Verifying a large blob would take too
+   * long here.
+   */
   async findIntact(name: BlobName): Promise<BlobRow | null> {
     const row = await this.find(name);
     if (row === null || row.size > this.#limits.shortBytes) return row;
@@ -245,22 +257,25 @@ export class StoredBlobs {
     return { size: row.size, read: (range) => this.#files.read(name, range) };
   }
 
-  /** Null when the bytes of a small blob do not match its hash. */
+  /** Returns the bytes of a small blob, or null if they do not match its hash. */
   async #readVerified(name: BlobName, row: BlobRow): Promise<Uint8Array<ArrayBuffer> | null> {
     const bytes = await this.#readUnchecked(name, row);
     const [isIntact] = await areIntact([{ name, bytes }]);
     return isIntact === true ? bytes : null;
   }
 
-  /** Null when the bytes are missing. */
+  /** Returns the size of the stored bytes, or null if they are missing. */
   async sizeOnDisk(name: BlobName, { size, inline, packed }: BlobRow): Promise<number | null> {
     if (inline) return (await this.#index.bytesOf(name))?.length ?? null;
     if (packed === undefined) return await this.#files.size(name);
-    // Its last byte, or for an empty blob the one before it.
+    // A packed blob is present if its last byte can be read. For an empty blob, the byte before it is read instead.
     return this.#packs.read(packed.pack, [{ at: packed.at + size - 1, size: 1 }])[0]?.length === 1 ? size : null;
   }
 
-  /** False when the file was removed by hand, has just been evicted, or is truncated. */
+  /**
+   * Returns whether the blob's file has the expected size. A file may have been removed by hand, just evicted, or
+   * truncated.
+   */
   async isInPlace(name: BlobName, row: BlobRow): Promise<boolean> {
     const size = hasFile(row) ? await this.#files.size(name) : row.size;
     if (size === row.size) return true;
@@ -268,7 +283,7 @@ export class StoredBlobs {
     return false;
   }
 
-  /** Null for each blob that is absent. */
+  /** Returns the row of each blob, or null for one that is absent. */
   async rows(names: readonly BlobName[]): Promise<readonly (BlobRow | null)[]> {
     if (this.#checked) return await this.#index.rows(names);
     return await Promise.all(names.map((name) => this.find(name)));
@@ -292,13 +307,16 @@ export class StoredBlobs {
   }
 }
 
-/** Other faults, such as a lack of file descriptors, say nothing about the blob. */
+/**
+ * Returns null for an I/O error. Other faults, such as a lack of file descriptors, say nothing about the blob and are
+ * rethrown.
+ */
 function nullIfUnreadable(error: unknown): null {
   if (error instanceof Fault && errorCode(error.cause) === 'EIO') return null;
   throw error;
 }
 
-/** Whether the error means that the stored bytes have changed. */
+/** Returns whether the error means that the stored bytes have changed. */
 export function isDamage(error: unknown): boolean {
   return (
     (error instanceof Fault && error.code === 'corrupt') ||

@@ -12,13 +12,13 @@ export interface SurveyDependencies {
   readonly index: Pick<BlobIndex, 'leastUsed' | 'blobs' | 'bytes'>;
   readonly needed: Pick<NeededBlobs, 'mark' | 'has' | 'forgetStale' | 'parts'>;
   readonly recent: Pick<RecentBlobs, 'has'>;
-  /** The most that the blobs of this node can have. */
+  /** Returns the maximum total size of this node's blobs. */
   readonly capacityBytes: () => number;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
 }
 
-/** Evictions update both changeable fields. */
+/** A holding as a survey has counted it. Evictions update `bytes` and `from`. */
 export interface SurveyedHolding extends Holding {
   bytes: number;
   /** No blob of the holding has an earlier last use, so a search for its oldest ones can begin here. */
@@ -29,15 +29,15 @@ export interface SurveyedHolding extends Holding {
 export interface Survey {
   readonly holdings: readonly SurveyedHolding[];
   readonly usage: SpaceUsage;
-  /** The bytes that were evicted since then. */
+  /** The number of bytes that were evicted since the survey. */
   evictedBytes: number;
-  /** Whether names were deleted since then. No holding has their blobs. */
+  /** Whether names were deleted since the survey. Their blobs are in none of the holdings. */
   hasReleasedNames: boolean;
 }
 
 /**
- * Counts the blobs of this node by project, kind and age. That reads the whole index, so a large store is counted in the
- * background, and evictions use the previous result meanwhile.
+ * Counts the blobs of this node by project, kind and age. That reads the whole index, so a large store is counted in
+ * the background, and evictions use the previous result meanwhile.
  */
 export class Surveyor {
   readonly #dependencies: SurveyDependencies;
@@ -56,7 +56,7 @@ export class Surveyor {
     return this.#dependencies.index.blobs <= this.#limits.quickSurveyBlobs;
   }
 
-  /** A survey that takes little time. Null while the needed blobs are unknown. */
+  /** Returns a survey without a long wait, or null while the needed blobs are unknown. */
   async available(): Promise<Survey | null> {
     if (this.isQuick) return await this.renewed();
     // A failure of the index also fails the eviction that called this, with the same error.
@@ -65,17 +65,17 @@ export class Surveyor {
     return this.#last ?? (await this.#count(this.#limits.quickSurveyBlobs));
   }
 
-  /** A survey that is not outdated, however long that takes. Null while the needed blobs are unknown. */
+  /** Returns a survey that is not outdated, however long that takes, or null while the needed blobs are unknown. */
   async current(): Promise<Survey | null> {
     return this.isQuick || this.#last === null || this.#isOutdated(this.#last) ? await this.renewed() : this.#last;
   }
 
-  /** A new survey, or the one that is in progress. Null while the needed blobs are unknown. */
+  /** Starts a new survey, or joins the one in progress. Returns null while the needed blobs are unknown. */
   renewed(): Promise<Survey | null> {
     return (this.#counting ??= this.#renew().finally(() => (this.#counting = null)));
   }
 
-  /** The holding to which a blob belongs now, unless it is needed. */
+  /** Returns the holding to which a blob belongs now, provided that it is not needed. */
   classify({ name, lastUse, account }: BlobUse): Omit<Holding, 'bytes'> {
     const { recent, now } = this.#dependencies;
     const idleMs = now() - lastUse;
@@ -111,7 +111,10 @@ export class Surveyor {
     return survey;
   }
 
-  /** @param most the count ends after this many blobs that are not needed, and then leaves out the names */
+  /**
+   * Counts the blobs by holding.
+   * @param most the count stops early after this many blobs that are not needed, and then leaves out the names
+   */
   async #count(most: number): Promise<Survey | null> {
     const { index, needed, capacityBytes, now } = this.#dependencies;
     const start = { capacityBytes: capacityBytes(), bytes: index.bytes, countedAt: now() };
@@ -147,7 +150,10 @@ export function keyOf({ project, kind, age }: Omit<Holding, 'bytes'>): string {
   return `${kind} ${age} ${project}`;
 }
 
-/** The marks do not say for what a blob is needed, so its bytes are divided like the needs of the whole cluster. */
+/**
+ * Estimates this node's part of each need. The marks do not say what a blob is needed for, so the needed bytes are
+ * divided in the same proportions as the needs of the whole cluster.
+ */
 function partsOnThisNode(parts: readonly NeededPart[], neededBytes: number): readonly NeededPart[] {
   const total = parts.reduce((sum, { bytes }) => sum + bytes, 0);
   const factor = Math.min(1, neededBytes / Math.max(1, total));

@@ -14,7 +14,7 @@ import type { BlobLimits } from '../bytes/limits.ts';
 import { NeededSet, type NeededSetDependencies, type Totals } from './needed-set.ts';
 
 export interface NeededAccountDependencies extends NeededSetDependencies {
-  /** The bytes that may be kept from eviction. Names are kept even above it. */
+  /** Returns the number of bytes that may be kept from eviction. Names are kept even beyond it. */
   readonly budget: () => number;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
@@ -24,10 +24,10 @@ export interface NeededAccountDependencies extends NeededSetDependencies {
 const SURPLUS_DROPPED = 1000;
 
 /**
- * What one top-level project and all below it need. What its jobs need beyond the budget is not marked.
+ * The needs of one top-level project and of all projects below it. What its jobs need beyond the budget is not marked.
  *
- * A set outlasts its last need for a while, so that the next job of a chain reads only the folders that are new. Like all
- * dropped needs, it makes the totals too high until an exact count.
+ * A set outlasts its last need for a while, so that the next job of a chain reads only the folders that are new. Like
+ * all dropped needs, an idle set makes the totals too high until an exact count.
  */
 export class NeededAccount {
   readonly totals: Totals = { bytes: 0, folders: 0, files: 0 };
@@ -37,9 +37,9 @@ export class NeededAccount {
   /** The sets without needs, and when they lost their last one. */
   readonly #idleSince = new Map<NeededSet, number>();
   readonly #lock = new Semaphore(1);
-  /** What was cut may fit now, because something was dropped or the budget has changed. */
+  /** Whether content that was cut may fit now, because a need was dropped or the budget has changed. */
   #mayFit = false;
-  /** Before this time, what was cut even by an exact count is not read again for an eviction. */
+  /** Content that even an exact count has cut is not read again for an eviction before this time. */
   #cutUntil = Number.NEGATIVE_INFINITY;
 
   constructor(dependencies: NeededAccountDependencies, limits: BlobLimits) {
@@ -58,7 +58,7 @@ export class NeededAccount {
     set.add(need);
   }
 
-  /** @returns whether its blobs may have been marked */
+  /** Drops a need, and returns whether its blobs may have been marked. */
   drop(need: Need): boolean {
     const set = this.#sets.get(keyOfSet(need));
     if (set === undefined) return false;
@@ -89,7 +89,10 @@ export class NeededAccount {
     this.#cutUntil = Number.NEGATIVE_INFINITY;
   }
 
-  /** Reads and marks what is new. @throws Fault as `readFolder` */
+  /**
+   * Reads and marks what is new.
+   * @throws Fault as `readFolder`
+   */
   async read(precision: Precision): Promise<void> {
     const { clock } = this.#dependencies;
     const { uses, isExact }: { uses: readonly Need['use'][]; isExact: boolean } = PRECISIONS[precision];
@@ -112,7 +115,7 @@ export class NeededAccount {
     });
   }
 
-  /** As far as it has been read. */
+  /** Returns the size of the needed content, as far as it has been read. */
   size(): Omit<NeededSize, 'share'> {
     const ofInputs = this.#sets.values().filter(({ use }) => use === 'inputs');
     const inputs = new Map(ofInputs.map(({ project, bytes }) => [project, bytes] as const));
@@ -132,19 +135,19 @@ export class NeededAccount {
     return isCrowded('folders', this.#limits.projectFolders) || isCrowded('files', this.#limits.projectFiles);
   }
 
-  /** The folders of the names that give way. */
+  /** The number of folders in the names that give way. */
   get foldersOfNames(): number {
     return this.#sumOf('folders', isNameKind);
   }
 
-  /** The names that give way and have folders. */
+  /** Returns the names that give way and have folders. */
   namesOfTrees(): readonly NamesOfKind[] {
     return [...this.#sets.values()].flatMap(({ project, use, folders }) =>
       isNameKind(use) && folders > 0 ? [{ project, kind: use }] : [],
     );
   }
 
-  /** As far as they have been read. */
+  /** Returns the size of each set, as far as it has been read. */
   parts(): readonly NeededPart[] {
     return Array.from(this.#sets.values(), ({ project, use, bytes }) => ({ project, use, bytes }));
   }
@@ -169,12 +172,15 @@ export class NeededAccount {
     }
   }
 
-  /** While exact counts are paused, an idle set would take the budget that the next job needs for its marks. */
+  /**
+   * Returns whether an idle set should be kept. While exact counts are paused, it would use up the budget that the next
+   * job needs for its marks.
+   */
   #isWorthRemembering(set: NeededSet): boolean {
     return set.dropped > 0 && set.isWhole && this.#dependencies.clock() >= this.#cutUntil;
   }
 
-  /** A set without needs is removed. */
+  /** Makes a set forget what it has read, and removes it if it has no needs. */
   #restart(set: NeededSet): void {
     set.restart();
     if (this.#idleSince.delete(set)) this.#sets.delete(keyOfSet(set));

@@ -24,18 +24,24 @@ import {
 } from './needs.ts';
 
 export interface NeededBlobsDependencies {
-  /** The bytes of a folder from any member. @throws Rejection when no member has it; Fault when that is unknown */
+  /**
+   * Reads a folder from any member.
+   * @throws Rejection when no member has it; Fault when that is unknown
+   */
   readonly read: (name: BlobName) => Promise<Uint8Array>;
-  /** Null when no member has the blob. @throws Fault when that is unknown */
+  /**
+   * Returns the size of a blob, or null if no member has it.
+   * @throws Fault when that is unknown
+   */
   readonly stat: (name: BlobName) => Promise<{ readonly size: number } | null>;
-  /** The bytes of different blobs that the whole cluster can store. */
+  /** Returns the total size of the distinct blobs that the whole cluster can store. */
   readonly space: () => number;
   readonly logger: Logger;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
 }
 
-/** Sizes of single blobs that are remembered, because other members may have to be asked for them. */
+/** The number of sizes of single blobs that are cached, because other members may have to be asked for them. */
 const KNOWN_SIZES = 100_000;
 
 const NOTHING_NEEDED: Omit<NeededSize, 'share'> = {
@@ -53,7 +59,7 @@ const NOTHING_NEEDED: Omit<NeededSize, 'share'> = {
 export class NeededBlobs {
   readonly #dependencies: NeededBlobsDependencies;
   readonly #limits: BlobLimits;
-  /** By top-level project. */
+  /** The account of each top-level project. */
   readonly #accounts = new Map<string, NeededAccount>();
   /** Accounts that may have something to mark. */
   readonly #changed = new Set<NeededAccount>();
@@ -66,7 +72,7 @@ export class NeededBlobs {
   /** The blobs that jobs need beyond the share or the quota of their project. */
   #overBudgetMarks: BloomFilter | null = null;
   #isStale = false;
-  /** The marks were cleared, and not all are set again. */
+  /** Whether the marks were cleared, and not all of them have been set again. */
   #isIncomplete = false;
   /** A second caller must wait for the accounts that the first one is still reading. */
   readonly #marking = new Semaphore(1);
@@ -101,7 +107,7 @@ export class NeededBlobs {
     }
   }
 
-  /** Must be called when the space of the cluster has changed. */
+  /** Re-evaluates all budgets. It must be called when the space of the cluster has changed. */
   budgetsChanged(): void {
     for (const account of this.#accounts.values()) {
       account.budgetChanged();
@@ -109,12 +115,15 @@ export class NeededBlobs {
     }
   }
 
-  /** Of the project's top-level project. While a folder cannot be read, the result lacks what was not read yet. */
+  /**
+   * Measures the needs of the project's top-level project. While a folder cannot be read, the result lacks what has not
+   * been read yet.
+   */
   async measure(project: string, precision: Precision): Promise<NeededSize> {
     const name = topLevelOf(project);
     this.#review();
     const account = this.#accounts.get(name);
-    // An eviction must wait for this, because missing folders that have arrived are marked only now.
+    // An eviction must wait for this read, because missing folders that have arrived are marked only now.
     if (account !== undefined) this.#changed.add(account);
     await account?.read(precision).catch((err: unknown) => {
       if (!(err instanceof Fault)) throw err;
@@ -124,7 +133,7 @@ export class NeededBlobs {
     return { ...size, share: this.#shareOf(name) };
   }
 
-  /** Like `measure`, for all projects. Null while the needed blobs are unknown. */
+  /** Measures the needs of all projects, or returns null while the needed blobs are unknown. */
   async measureAll(precision: Precision): Promise<Omit<KeptContent, 'store'> | null> {
     if (!this.#isKnown) return null;
     const shares = new Map<string, Fill>();
@@ -139,8 +148,9 @@ export class NeededBlobs {
   }
 
   /**
-   * Unfinished uploads cannot be evicted either, so they belong to the share of their project.
-   * @param part of the space of this node, which the uploads of the top-level project would have
+   * Checks that a top-level project's unfinished uploads fit into its share. They count because they cannot be evicted
+   * either.
+   * @param part the fraction of this node's space that the uploads would occupy
    * @throws Rejection `storageFull`
    */
   async expectShare(project: string, part: number): Promise<void> {
@@ -160,14 +170,14 @@ export class NeededBlobs {
     return this.#isKnown && (await this.#marking.run(() => this.#markChanged()));
   }
 
-  /** The sizes of what is marked, which include dropped needs until `forgetStale` is called. */
+  /** Returns the sizes of what is marked. They include dropped needs until `forgetStale` is called. */
   parts(): readonly NeededPart[] {
     return [...this.#accounts.values()].flatMap((account) => account.parts());
   }
 
   /**
-   * The names that must give way because their project, or all projects together, have more entries than a node tracks.
-   * Like `parts`, the counts include dropped needs.
+   * Returns the names that must give way because their project, or all projects together, have more entries than a node
+   * tracks. As in `parts`, the counts include dropped needs.
    */
   crowding(): readonly NamesOfKind[] {
     const { neededFolders } = this.#limits;
@@ -200,25 +210,31 @@ export class NeededBlobs {
     return true;
   }
 
-  /** Whether the blob is marked as needed. From `forgetStale` until the end of the next `mark`, every blob may be. */
+  /**
+   * Returns whether the blob is marked as needed. From `forgetStale` until the end of the next `mark`, every blob
+   * counts as needed.
+   */
   has({ hash }: BlobName, size: number): boolean {
     if (this.#isIncomplete) return true;
     return this.#marks !== null && (this.#marks.has(hash, size) || this.#marks.has(hash, null));
   }
 
-  /** Like `has`, but also true for a needed blob that may be evicted because its project is over its share or quota. */
+  /** Returns whether the blob is needed, even if it may be evicted because its project is over its share or quota. */
   isReferenced(name: BlobName, size: number): boolean {
     return this.has(name, size) || this.#overBudgetMarks?.has(name.hash, size) === true;
   }
 
-  /** The projects that may need blobs for which `isReferenced` is false. */
+  /** Returns the projects that may need blobs for which `isReferenced` is false. */
   unknownContent(): readonly UnknownContent[] {
     return Array.from(this.#accounts, ([project, account]) => ({ project, ...account.unknownContent() })).filter(
       ({ hasUnreadFolders, missingFolders }) => hasUnreadFolders || missingFolders.length > 0,
     );
   }
 
-  /** Clears marks of trees that are no longer needed and starts over. @returns false when there are none */
+  /**
+   * Clears all marks if some belong to trees that are no longer needed, so that `mark` starts over. Returns whether it
+   * did.
+   */
   forgetStale(): boolean {
     if (!this.#isStale) return false;
     this.#isStale = false;
@@ -277,7 +293,7 @@ export class NeededBlobs {
     return this.#accounts.values().reduce((sum, { totals }) => sum + totals.folders, 0);
   }
 
-  /** Does what depends on time: missing folders are looked up again, and idle sets are removed. */
+  /** Does the periodic work: missing folders are looked up again, and idle sets are removed. */
   #review(): void {
     const now = this.#dependencies.clock();
     if (now - this.#reviewedAt < this.#limits.neededRetryMs) return;
@@ -289,7 +305,7 @@ export class NeededBlobs {
     }
   }
 
-  /** Null when no member has it or it is not a valid folder; the job that needs it will fail. */
+  /** Reads a folder, or returns null if no member has it or it is not valid. The job that needs it will then fail. */
   async #readFolder(folder: BlobName): ReturnType<NeededSetDependencies['readFolder']> {
     try {
       const bytes = await this.#dependencies.read(folder);
@@ -320,8 +336,9 @@ const WORDS = 4;
 const DIGITS = 8;
 
 /**
- * An approximate set of hashes, each with or without a size, in little memory. It has no false negatives; false positives become more likely as it
- * fills up. The hashes are uniformly distributed, so their own digits select the bits.
+ * An approximate set of hashes, each with or without a size, in little memory. It has no false negatives; false
+ * positives become more likely as it fills up. The hashes are uniformly distributed, so their own digits select the
+ * bits.
  */
 class BloomFilter {
   readonly #bits: Uint8Array;
@@ -334,7 +351,10 @@ class BloomFilter {
     this.#bits = new Uint8Array(bytes);
   }
 
-  /** @param hash at least 32 hexadecimal digits */
+  /**
+   * Adds a hash to the set.
+   * @param hash at least 32 hexadecimal digits
+   */
   add(hash: string, size: number | null = null): void {
     for (let word = 0; word < WORDS; word += 1) {
       const bit = this.#bitOf(hash, size, word);

@@ -5,11 +5,14 @@ import { isNameKind } from '../../../src/space/kinds.ts';
 import { keyOfNeed, type Need, USES_OF_JOBS } from './needs.ts';
 
 export interface NeededSetDependencies {
-  /** Null when no member has the folder or it is invalid. @throws Fault when that is unknown */
+  /**
+   * Reads a folder, or returns null if no member has it or it is invalid.
+   * @throws Fault when that is unknown
+   */
   readonly readFolder: (name: BlobName) => Promise<{ readonly directory: Directory; readonly size: number } | null>;
-  /** Null when it is not known now. */
+  /** Returns the size of a blob, or null if it is not known now. */
   readonly sizeOf: (name: BlobName) => Promise<number | null>;
-  /** Protects a blob from eviction; with a size, only if it has that size. */
+  /** Protects a blob from eviction. If a size is given, the blob is protected only if it has that size. */
   readonly mark: (hash: string, size: number | null) => void;
   /** Records a blob that is needed, but that the budget does not protect from eviction. */
   readonly markOverBudget: (hash: string, size: number) => void;
@@ -24,19 +27,19 @@ export interface Totals {
 
 /** What is known about the content so far. */
 interface Walk extends Totals {
-  /** Needs that were not looked at yet. Those of jobs that end before the next walk are never read. */
+  /** The needs that have not been examined yet. The needs of jobs that end before the next walk are never read. */
   readonly added: Map<string, Need>;
   /** Folders and single blobs that are being read or come next. */
   readonly unread: Set<Unread>;
-  /** Those that no member had; a client may still upload them. */
+  /** The folders and single blobs that no member had. A client may still upload them. */
   readonly missing: Set<Unread>;
-  /** Folders, single blobs and large files that are counted or in one of the two sets. */
+  /** The folders, single blobs and large files that are counted, or are in `unread` or `missing`. */
   readonly seen: Set<string>;
-  /** Needs that are counted although they were dropped. */
+  /** The number of needs that are counted although they were dropped. */
   dropped: number;
-  /** Some content was counted but not marked. */
+  /** Whether some content was counted but not marked. */
   isCut: boolean;
-  /** Some folders were given up before they were read. */
+  /** Whether some folders were abandoned before they were read. */
   hasSkippedFolders: boolean;
 }
 
@@ -45,16 +48,18 @@ interface Unread {
   readonly name: BlobName;
 }
 
-/** Folders that are read concurrently. */
+/** The number of folders that are read concurrently. */
 const READS_AT_ONCE = 8;
-/** Smaller files count once for each different folder that contains them, which saves remembering millions of hashes. */
+/**
+ * Smaller files count once for each different folder that contains them, which saves remembering millions of hashes.
+ */
 const REMEMBERED_FILE_BYTES = 64 * 1024;
 
 /**
  * The content that one project needs for one use. A walk reads each folder once, adds up the sizes and marks the blobs.
  *
- * A folder declares the sizes of its files, and a file is marked only with the declared size. So a folder that declares
- * less than a file has keeps nothing, and no marked blob is larger than what was counted for it.
+ * A folder declares the sizes of its files, and a file is marked only with the declared size. A folder that understates
+ * the size of a file therefore does not protect it, and no marked blob is larger than what was counted for it.
  */
 export class NeededSet {
   readonly project: string;
@@ -64,7 +69,7 @@ export class NeededSet {
   readonly #needs = new Map<string, Need>();
   #walk = newWalk([]);
 
-  /** @param totals shared by all sets of one top-level project */
+  /** @param totals the totals that all sets of one top-level project share */
   constructor(dependencies: NeededSetDependencies, { project, use }: Need, totals: Totals) {
     this.project = project;
     this.use = use;
@@ -125,7 +130,7 @@ export class NeededSet {
     this.#walk.added.set(keyOfNeed(need), need);
   }
 
-  /** @returns whether its blobs may have been marked */
+  /** Drops a need, and returns whether its blobs may have been marked. */
   drop(need: Need): boolean {
     const key = keyOfNeed(need);
     if (!this.#needs.delete(key) || this.#walk.added.delete(key)) return false;
@@ -142,11 +147,11 @@ export class NeededSet {
 
   retryMissing(): void {
     const { missing, unread } = this.#walk;
-    for (const one of missing) unread.add(one);
+    for (const item of missing) unread.add(item);
     missing.clear();
   }
 
-  /** Gives up what is not read yet. */
+  /** Abandons the content that has not been read yet. */
   cut(): void {
     this.#walk.added.clear();
     this.#walk.unread.clear();
@@ -162,28 +167,32 @@ export class NeededSet {
   async step(budget: number): Promise<void> {
     const { added, unread } = this.#walk;
     // The trees of jobs are read one after another, so that it is the newest ones that exceed the budget.
-    const roots = unread.size > 0 ? 0 : this.isOfNames ? READS_AT_ONCE : 1;
+    const rootsAtOnce = this.isOfNames ? READS_AT_ONCE : 1;
+    const roots = unread.size > 0 ? 0 : rootsAtOnce;
     for (const [key, { content, digest }] of added.entries().take(roots)) {
       added.delete(key);
       this.#enqueue({ content, name: parseName(digest) });
     }
-    const reads = Array.from(unread.values().take(READS_AT_ONCE), (one) => this.#read(one, budget));
+    const reads = Array.from(unread.values().take(READS_AT_ONCE), (item) => this.#read(item, budget));
     for (const read of await Promise.allSettled(reads)) if (read.status === 'rejected') throw read.reason;
   }
 
-  /** It stays in `unread` until everything in it is counted or in `unread` itself. */
-  async #read(one: Unread, budget: number): Promise<void> {
+  /**
+   * Reads a folder or a single blob. It stays in `unread` until all its entries are counted or are in `unread`
+   * themselves.
+   */
+  async #read(item: Unread, budget: number): Promise<void> {
     const { readFolder, sizeOf, mark } = this.#dependencies;
     const walk = this.#walk;
-    const folder = one.content === 'tree' ? await readFolder(one.name) : null;
-    const size = one.content === 'tree' ? (folder?.size ?? null) : await sizeOf(one.name);
+    const folder = item.content === 'tree' ? await readFolder(item.name) : null;
+    const size = item.content === 'tree' ? (folder?.size ?? null) : await sizeOf(item.name);
     if (walk !== this.#walk) return;
-    walk.unread.delete(one);
+    walk.unread.delete(item);
     if (size === null) {
-      walk.missing.add(one);
+      walk.missing.add(item);
       // The blobs of a name existed when it was set, and their holders may return.
-      if (this.isOfNames) mark(one.name.hash, null);
-    } else this.#keep({ ...one.name, size }, budget);
+      if (this.isOfNames) mark(item.name.hash, null);
+    } else this.#keep({ ...item.name, size }, budget);
     for (const { digest } of folder?.directory.files ?? []) {
       if (digest.size < REMEMBERED_FILE_BYTES || this.#isNew(`${digest.size} ${digest.hash}`))
         this.#keep(digest, budget);
@@ -199,10 +208,10 @@ export class NeededSet {
     this.#walk.isCut = true;
   }
 
-  #enqueue(one: Unread): void {
-    if (!this.#isNew(`${one.content} ${one.name.hash}`)) return;
-    this.#walk.unread.add(one);
-    if (one.content === 'tree') this.#count({ bytes: 0, folders: 1, files: 0 });
+  #enqueue(item: Unread): void {
+    if (!this.#isNew(`${item.content} ${item.name.hash}`)) return;
+    this.#walk.unread.add(item);
+    if (item.content === 'tree') this.#count({ bytes: 0, folders: 1, files: 0 });
   }
 
   #isNew(key: string): boolean {

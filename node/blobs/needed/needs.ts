@@ -5,8 +5,9 @@ import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { NAME_KINDS, type NameKind } from '../../../src/space/kinds.ts';
 
 /**
- * What a project needs content for. If not all of it may stay, the uses count in this order. `names` are the lasting ones.
- * The other kinds of names give way when space runs out, so they do not count towards the share of their project.
+ * The purposes for which a project needs content, in the order of priority if not all of it may stay. `names` stands
+ * for the lasting names. The other kinds of names give way when space runs out, so they do not count towards the share
+ * of their project.
  */
 export const USES = ['names', ...NAME_KINDS, 'inputs', 'outputs'] as const;
 export const USES_OF_JOBS: readonly Need['use'][] = ['inputs', 'outputs'];
@@ -16,9 +17,9 @@ const USES_OF_SHARE: readonly Need['use'][] = ['names', ...USES_OF_JOBS];
 export interface Need {
   readonly project: string;
   readonly use: (typeof USES)[number];
-  /** `tree`: a folder with all below it. */
+  /** A `tree` is a folder with everything below it. */
   readonly content: 'tree' | 'blob';
-  /** For example `sha256:…`. */
+  /** The name of the content, such as `sha256:…`. */
   readonly digest: string;
 }
 
@@ -52,15 +53,15 @@ export function isExempt(topLevel: string, exempt: StorageLimits['exempt']): boo
   return exempt === 'all' || (exempt === 'default' && topLevel === DEFAULT_NAME);
 }
 
-/** `all` replaces the whole set. */
+/** A change to the needed content. The kind `all` replaces the whole set. */
 export type NeededChange =
   | { readonly kind: 'all'; readonly needed: readonly Need[] }
   | { readonly kind: 'some'; readonly added: readonly Need[]; readonly dropped: readonly Need[] }
   | { readonly kind: 'limits'; readonly limits: StorageLimits };
 
 /**
- * What a measurement reads. It may leave out the other uses, because the trees of names take long to read. One that is not
- * exact reads only what is new, so it may include content that is no longer needed.
+ * What each kind of measurement reads. A measurement may leave out some uses, because the trees of names take long to
+ * read. An inexact measurement reads only what is new, so it may include content that is no longer needed.
  */
 export const PRECISIONS = {
   jobs: { uses: USES_OF_JOBS, isExact: false },
@@ -72,16 +73,19 @@ export const PRECISIONS = {
 } as const;
 export type Precision = keyof typeof PRECISIONS;
 
-/** What a top-level project and all below it keep from giving way. Sizes are in bytes, with one copy of each blob. */
+/**
+ * What a top-level project and all projects below it keep from giving way. Sizes are in bytes, with one copy of each
+ * blob.
+ */
 export interface NeededSize {
   readonly bytes: number;
-  /** The most that they may keep. */
+  /** The maximum number of bytes that the projects may keep. */
   readonly share: number;
   /** The inputs of jobs and schedules, by the projects that have any. */
   readonly inputs: ReadonlyMap<string, number>;
-  /** Their trees have more files or folders than a node tracks for them, and were not read completely. */
+  /** Whether their trees have more files or folders than a node tracks for them, and so were not read completely. */
   readonly hasTooManyEntries: boolean;
-  /** Names that give way have so many of those entries that deleting some of them helps. */
+  /** Whether names that give way have so many of those entries that deleting some of the names helps. */
   readonly isCrowdedByNames: boolean;
   /** The size of their names of the `HOLDABLE_KINDS`, which `bytes` does not include. */
   readonly holdableBytes: number;
@@ -91,7 +95,10 @@ export function keyOfNeed({ project, use, content, digest }: Need): string {
   return `${use} ${content} ${digest} ${project}`;
 }
 
-/** @param more the bytes that do not fit into the share of the top-level project */
+/**
+ * Returns the refusal for content that exceeds a project's share of the blob space.
+ * @param more the bytes that do not fit into the share of the top-level project
+ */
 export function refuseOverSpace(project: string, { bytes, share }: NeededSize, more: number): Refusal {
   const kept = `the project ${project} keeps ${formatSize(bytes)} from eviction, and this needs ${formatSize(more)} more`;
   const limit = { name: 'blobSpaceBytes', value: share };

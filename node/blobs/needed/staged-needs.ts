@@ -1,15 +1,24 @@
 import { assert } from '../../../src/base/errors.ts';
 import type { Need, NeededChange } from './needs.ts';
 
-/** As `NeededChange`. `staged` replaces the whole set with the needs that were staged for it. */
+/**
+ * A `NeededChange` as it is sent to the blob thread. `staged` replaces the whole set with the needs that were staged
+ * for it.
+ */
 export type SentChange = Exclude<NeededChange, { readonly kind: 'all' }> | { readonly kind: 'staged' };
 
-/** Collects a set of needs that arrives in several messages. The parts have no effect before `resolve` gets their change. */
+/**
+ * Collects a set of needs that arrives in several messages. The parts have no effect before `resolve` gets their
+ * change.
+ */
 export class StagedNeeds {
-  /** A set that is replaced before it has taken effect is followed by another one. */
+  /** The staged sets, oldest first. There are several if a set is replaced before it has taken effect. */
   readonly #sets: Need[][] = [];
 
-  /** @param from the position of the first need in its set, so that 0 begins a set */
+  /**
+   * Stages a part of a set.
+   * @param from the position of the first need in its set, so that 0 begins a set
+   */
   add(from: number, needs: readonly Need[]): void {
     if (from === 0) this.#sets.push([]);
     this.#sets.at(-1)?.push(...needs);
