@@ -5,9 +5,9 @@ import { buildTree, type BuiltTree, checkPath, expectWithin, type TreeEntry } fr
 import type { SharedLimit } from '../../platform/shared-limit.ts';
 import type { TarEntry } from './read-tar.ts';
 
-/** An entry counts once more towards the shared limit for each this many characters of its path and target. */
+/** An entry counts towards the shared limit once for every this many characters of its path and target. */
 const CHARACTERS_PER_ENTRY = 512;
-/** How much of a name a message shows. */
+/** The number of characters of a name that a message shows. */
 const QUOTED_CHARACTERS = 300;
 const ROOT = '';
 
@@ -15,7 +15,7 @@ const ROOT = '';
 export class ArchiveEntries implements Disposable {
   readonly #limit: SharedLimit;
   readonly #project: string;
-  /** By path. The map also has every folder above an entry. */
+  /** The entries by path, including every folder above an entry. */
   readonly #entries = new Map<string, TreeEntry>();
   #taken = 0;
 
@@ -48,7 +48,10 @@ export class ArchiveEntries implements Disposable {
     return path;
   }
 
-  /** @throws Rejection `tooLarge`, `tooManyRequests` */
+  /**
+   * Adds an entry, or replaces the one with the same path.
+   * @throws Rejection `tooLarge`, `tooManyRequests`
+   */
   set(entry: TreeEntry): void {
     if (entry.path === ROOT) return;
     const characters = entry.path.length + (entry.kind === 'symlink' ? entry.target.length : 0);
@@ -60,7 +63,10 @@ export class ArchiveEntries implements Disposable {
     expectWithin('treeEntries', this.#entries.size);
   }
 
-  /** A tree has no hard links, so the path gets a copy. @throws as `set`; Rejection `invalidTree` */
+  /**
+   * Adds a hard link as a copy of its target, because a tree has no hard links.
+   * @throws as `set`; Rejection `invalidTree`
+   */
   link(path: string, target: string): void {
     const original = target.startsWith('/') ? undefined : this.#entries.get(normalize(target));
     if (original === undefined || original.kind === 'directory') {

@@ -21,7 +21,7 @@ export interface ArchiveBlobs {
   putLarge(content: AsyncIterable<Uint8Array>, project: string): Promise<Digest>;
 }
 
-/** Batches of one archive that are stored at a time, and so held in memory. */
+/** The number of batches of one archive that are stored concurrently, and therefore held in memory. */
 const BATCHES_AT_ONCE = 2;
 const GZIP_MAGIC = Buffer.of(0x1f, 0x8b);
 
@@ -34,7 +34,7 @@ export class ArchiveTrees {
     this.#blobs = blobs;
   }
 
-  /** As `BlobStore.putArchive`. */
+  /** Stores an archive, and returns the name of its root folder: see `BlobStore.putArchive`. */
   async put(source: AsyncIterable<Uint8Array>, project: string): Promise<string> {
     const digestOf = await digester('sha256');
     const putAll = (batches: Iterable<HeldBlob[]> | AsyncIterable<HeldBlob[]>): Promise<void> =>
@@ -87,7 +87,7 @@ export class ArchiveTrees {
   }
 }
 
-/** The first bytes show whether the archive is compressed, because clients rarely name the right media type. */
+/** Decompresses an archive if its first bytes show that it is compressed. Clients rarely name the right media type. */
 async function* decompressed(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   const reader = new ByteReader(source);
   const start = await reader.readExactly(GZIP_MAGIC.length);

@@ -17,15 +17,15 @@ export interface FileCacheOptions {
   readonly maxBytes: number;
   /** The space that input files may use, if that is less than their file system shows. */
   readonly spaceBytes?: number | undefined;
-  /** What kept input folders occupy. It counts towards both limits. Default: nothing. */
+  /** Returns the number of bytes that kept input folders occupy, which count towards both limits. Default: 0. */
   readonly keptBytes?: () => number;
-  /** The space on the disk of the folder; replaced in tests. */
+  /** Returns the space on the disk of the folder; tests replace it. */
   readonly room?: () => Room;
 }
 
 export const UNFINISHED = '.part';
 const PACK = '.pack';
-/** Yield to the event loop after this many files. */
+/** The number of files after which a loop yields to the event loop. */
 export const FILES_PER_TURN = 128;
 
 /**
@@ -69,12 +69,12 @@ export class FileCache {
     return this.#bytes;
   }
 
-  /** Of a listed file, which may not be usable; otherwise 0. */
+  /** Returns the size of a listed file, even if the file is not usable, or 0 if it is not listed. */
   sizeOf(name: string): number {
     return this.#sizes.get(name) ?? 0;
   }
 
-  /** Whether any file or pack with this content is listed. It may not be usable. */
+  /** Returns whether any file or pack with this content is listed, even if it is not usable. */
   lists(digest: Digest): boolean {
     return this.#packs.has(digest) || cacheFileNames(digest).some((name) => this.#sizes.has(name));
   }
@@ -83,7 +83,10 @@ export class FileCache {
     return `${this.#folder}/${name.slice(0, 2)}/${name}`;
   }
 
-  /** Records a use. @returns the path of the file; null if it is absent, changed or not verified yet */
+  /**
+   * Returns the path of a cached file and records a use, or returns null if the file is absent, changed or not verified
+   * yet.
+   */
   use(file: InputFile): string | null {
     const name = cacheFileName(file);
     const { size } = file.digest;
@@ -94,12 +97,15 @@ export class FileCache {
     return path;
   }
 
-  /** Records a use. @returns as `FilePacks.read` */
+  /** Returns those of the blobs that are intact in packs, by hash, and records a use of these packs. */
   readPacked(digests: readonly Digest[]): Promise<Map<string, Uint8Array>> {
     return this.#packs.read(digests, (name) => this.#recordUse(name));
   }
 
-  /** As `add`, for a batch of small blobs. @returns the name of the pack */
+  /**
+   * Adds a batch of small blobs as a pack, and returns its name. The caller has made room for it, and calls `trim`
+   * afterwards.
+   */
   addPack(blobs: readonly HeldBlob[]): string {
     const name = randomUUID() + PACK;
     this.makeShard(name);
@@ -112,7 +118,7 @@ export class FileCache {
     return this.#unverified.has(name);
   }
 
-  /** Checks a file of an earlier process. @returns whether `use` accepts it now */
+  /** Verifies a file of an earlier process, and returns whether `use` accepts it now. */
   async verify(file: InputFile): Promise<boolean> {
     const name = cacheFileName(file);
     const path = this.pathOf(name);
@@ -146,7 +152,10 @@ export class FileCache {
     mkdirSync(dirname(this.pathOf(name)), { recursive: true, mode: 0o700 });
   }
 
-  /** Removes files while they exceed the limit. @param except the name of a file that is needed */
+  /**
+   * Removes files while they exceed the limit.
+   * @param except the name of a file that is needed
+   */
   async trim(except: string): Promise<void> {
     if (this.#bytes <= this.#maxBytes()) return;
     for (const name of this.#sizes.keys()) {
@@ -173,8 +182,9 @@ export class FileCache {
   }
 
   /**
-   * For a machine that has run out of space: removes files until jobs have room again.
-   * @param removable the size of other files that will be removed @throws as `makeRoom`
+   * Removes files until jobs have room again, after the machine has run out of space.
+   * @param removable the size of other files that will be removed
+   * @throws as `makeRoom`
    */
   async giveWay(removable: number): Promise<void> {
     for (const name of this.#sizes.keys()) {
@@ -190,7 +200,11 @@ export class FileCache {
     return !isFreeBelow({ free: free - bytes, total }, NEARLY_FULL);
   }
 
-  /** @param removable the size of cached files that may be removed @throws Fault `diskFull` */
+  /**
+   * Checks that the disk has room for this many bytes.
+   * @param removable the size of cached files that may be removed
+   * @throws Fault `diskFull`
+   */
   expectRoom(bytes: number, removable: number): void {
     if (this.hasRoom(bytes - removable)) return;
     throw new Fault(

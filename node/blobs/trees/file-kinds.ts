@@ -17,8 +17,8 @@ export interface InputFile {
   readonly digest: Digest;
   readonly kind: FileKind;
   /**
-   * The file is linked into a kept folder. Such files are cached separately from those of plain processes, which can change
-   * theirs: nothing would notice that in a kept folder.
+   * Set if the file is linked into a kept folder. Such files are cached separately from those of plain processes, which
+   * can change their files. In a kept folder, nothing would notice such a change.
    */
   readonly isKept?: true;
 }
@@ -29,8 +29,8 @@ export interface InputFile {
  */
 const INPUT_TIME = Date.UTC(2000, 0, 1) / 1000;
 /**
- * The time of the files of a job's caches. It is older than that of the inputs, so that programs such as `make` do not
- * take a cached result for newer than its source.
+ * The modification time of the files of a job's caches. It is older than that of the inputs, so that programs such as
+ * `make` do not mistake a cached result for newer than its source.
  */
 const CACHE_TIME = Date.UTC(1999, 0, 1) / 1000;
 const OWNER_MAY_WRITE = 0o200;
@@ -42,7 +42,7 @@ export function kindOf({ executable, mode }: Pick<FileNode, 'executable' | 'mode
   return executable ? 'executable' : 'plain';
 }
 
-/** Whether a job can use the file as intended only if its user owns it. */
+/** Returns whether a job can use the file as intended only if its user owns it. */
 export function needsOwner(kind: FileKind, sharing: InputSharing): boolean {
   const mode = fileMode(kind, sharing);
   return (mode & OWNER_MAY_WRITE) !== 0 || (mode & OTHERS_MAY_READ) === 0;
@@ -53,25 +53,26 @@ export function fileMode(kind: FileKind, sharing: InputSharing): number {
 }
 
 /**
- * The user of a job can read a private file only as its owner, so it needs a copy. Small ones are copied here, where
- * that is much cheaper than the processes that the runner would start for each. The runner copies none in a kept folder.
+ * Returns how a job gets a file. The user of a job can read a private file only as its owner, so the job needs a copy.
+ * Small files are copied here, which is much cheaper than the process that the runner would start for each. The runner
+ * copies no file in a kept folder.
  */
 export function chooseSharing({ digest, kind, isKept }: InputFile, wanted: InputSharing): InputSharing {
   const isCopied = needsOwner(kind, 'shared') && (isKept === true || digest.size <= LIMITS.batchedBlobBytes);
   return wanted === 'shared' && isCopied ? 'own' : wanted;
 }
 
-/** In seconds since the epoch. */
+/** Returns the modification time that input files get, in seconds since the epoch. */
 export function modificationTime(sharing: InputSharing): number {
   return sharing === 'cache' ? CACHE_TIME : INPUT_TIME;
 }
 
-/** Files with the same name can be links to each other. */
+/** Returns the name of a file in the cache. Files with the same name can be hard links to each other. */
 export function cacheFileName({ digest, kind, isKept }: InputFile): string {
   return digest.hash + KINDS[kind].suffix + (isKept ? '.k' : '');
 }
 
-/** The names that the files with this content may have. */
+/** Returns all names that cached files with this content may have. */
 export function cacheFileNames(digest: Digest): readonly string[] {
   return (Object.keys(KINDS) as FileKind[]).flatMap((kind) => [
     cacheFileName({ digest, kind }),
@@ -79,7 +80,10 @@ export function cacheFileNames(digest: Digest): readonly string[] {
   ]);
 }
 
-/** Fails if there is something at the path, also a link. @throws a system error */
+/**
+ * Creates an input file. Fails if anything exists at the path, even a link.
+ * @throws a system error
+ */
 export function createFile(path: string, bytes: Uint8Array, kind: FileKind, sharing: InputSharing): void {
   const file = openSync(path, 'wx', 0o600);
   try {

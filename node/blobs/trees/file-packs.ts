@@ -13,7 +13,7 @@ import {
 
 interface Pack {
   readonly name: string;
-  /** A pack with another time was changed. */
+  /** The modification time of the pack when it was indexed. A different time means that the pack was changed. */
   readonly mtimeMs: number;
   readonly hashes: readonly string[];
 }
@@ -32,14 +32,17 @@ interface Entry {
 export class FilePacks {
   readonly #pathOf: (name: string) => string;
   readonly #packs = new Map<string, Pack>();
-  /** By hash. Of several packs with the same blob, the last one counts. */
+  /** The entries by hash. If several packs have the same blob, the last one counts. */
   readonly #entries = new Map<string, Entry>();
 
   constructor(pathOf: (name: string) => string) {
     this.#pathOf = pathOf;
   }
 
-  /** @returns the size of the pack, or null if the disk had no room for all of it @throws a system error */
+  /**
+   * Writes a pack and returns its size, or null if the disk had no room for all of it.
+   * @throws a system error
+   */
   write(name: string, blobs: readonly HeldBlob[]): number | null {
     const { start, entries } = encodePackTable(blobs);
     const chunks = [start, ...blobs.map(({ bytes }) => bytes).filter(({ length }) => length > 0)];
@@ -67,8 +70,8 @@ export class FilePacks {
   }
 
   /**
+   * Returns those blobs of a `BlobBatch` that are in a pack and intact, by hash.
    * @param recordUse is called for each pack that is read
-   * @returns those blobs of a `BlobBatch` that are here and intact, by hash
    */
   async read(digests: readonly Digest[], recordUse: (name: string) => void): Promise<Map<string, Uint8Array>> {
     const wanted = digests.flatMap((name) => {

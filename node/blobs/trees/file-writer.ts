@@ -13,7 +13,11 @@ export interface NewFile {
 
 export interface WriterThread {
   ping(): Promise<void>;
-  /** @param buffer the bytes of all files @returns the first error, whose fields would be lost if it were thrown */
+  /**
+   * Creates the files.
+   * @param buffer the concatenated bytes of all files
+   * @returns the first error, whose fields would be lost if it were thrown, or null
+   */
   create(
     files: readonly (readonly [path: string, kind: FileKind, size: number])[],
     buffer: ArrayBuffer,
@@ -27,27 +31,32 @@ interface Running {
   isReady: boolean;
 }
 
-/** Fewer files are created at once, and do not wait behind those of other jobs. */
+/** A batch with fewer files is created in this thread, so that it does not wait behind the files of other jobs. */
 const BATCH_FILES_MIN = 64;
 /** Starting the thread costs about as much as creating this many files. */
 const FILES_BEFORE_START = 1024;
-/** The thread ends when it had no work for this long, because it has a heap of its own. */
+/** The thread ends after this long without work, because it has a heap of its own. */
 const IDLE_MS = 15_000;
 
 /**
- * Creates the small files of large trees in another thread, while this one receives and hashes the next ones. That
- * shortens the first job of a worker by a fifth. Until the thread is ready, or if it cannot start, they are created here.
+ * Creates the small files of large trees in another thread, while this thread receives and hashes the next ones. That
+ * shortens the first job of a worker by a fifth. Until the other thread is ready, or if it cannot start, the files are
+ * created in this one.
  */
 export class FileWriter {
   #running: Running | null = null;
   #filesWithoutThread = 0;
   readonly #calls = new Set<Promise<unknown>>();
 
-  /** After an abort, files may still appear until `settled` resolves. @throws as `createFile` */
+  /**
+   * Creates the files. After an abort, files may still appear until `settled` resolves.
+   * @throws as `createFile`
+   */
   async create(files: readonly NewFile[], sharing: InputSharing, signal: AbortSignal): Promise<void> {
     const isMany = files.length >= BATCH_FILES_MIN;
     if (isMany && this.#running === null && (this.#filesWithoutThread += files.length) >= FILES_BEFORE_START) {
       this.#filesWithoutThread = 0;
+      // If the thread cannot start, the loop below creates the files.
       this.#start().catch(() => undefined);
     }
     for (let from = 0; from < files.length; from += FILES_PER_TURN) {
@@ -62,7 +71,7 @@ export class FileWriter {
     }
   }
 
-  /** Waits for the files that the thread has got so far. */
+  /** Waits for the files that were sent to the thread so far. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#calls);
   }
@@ -96,7 +105,8 @@ export class FileWriter {
       all.buffer,
       sharing,
     );
-    // The call has copied it. Buffers that are left to the garbage collector cause full collections.
+    // The call has copied the buffer, so it is freed now. Buffers that are left to the garbage collector cause full
+    // collections.
     all.buffer.transfer(0);
     this.#calls.add(call);
     const failure = await call.finally(() => this.#calls.delete(call));

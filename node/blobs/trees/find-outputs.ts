@@ -11,12 +11,12 @@ import type { ScannedEntry } from './scan-folder.ts';
 
 type Places = Pick<OutputPlaces, 'work' | 'outputs' | 'patterns' | 'isIsolated'>;
 
-/** Yield to the event loop after this many paths: an action may declare tens of thousands. */
+/** The number of paths after which the search yields to the event loop. An action may declare tens of thousands. */
 const PATHS_PER_TURN = 256;
 
 /**
- * The outputs to keep: each path once, folders before their contents. Symbolic links with absolute targets in the folders
- * of the job, which are removed after it, become relative.
+ * Yields the outputs to keep: each path once, and folders before their contents. A symbolic link with an absolute
+ * target in the job's folders becomes relative, because those folders are removed after the job.
  * @throws as `entriesIn`
  */
 export async function* findOutputs(
@@ -34,13 +34,16 @@ export function foldersOf({ work, outputs }: Pick<OutputPlaces, 'work' | 'output
   return outputs === null ? [work] : [work, outputs];
 }
 
-/** Both folders have one tree. A process may know them by their path without symbolic links. */
+/**
+ * Returns the absolute paths that stand for the root of the tree, which both folders of a job share. A process may know
+ * a folder by its path without symbolic links.
+ */
 function rootsOf(places: Places): readonly string[] {
   const roots = foldersOf(places).flatMap((folder) => [folder, ifExists(() => realpathSync(folder)) ?? folder]);
   return places.isIsolated ? [...roots, ...Object.values(ISOLATED_PATHS)] : roots;
 }
 
-/** The path at which this process finds what the job saw at an absolute one. */
+/** Translates an absolute path of the job into the path at which this process finds the same file. */
 function onMachine({ work, outputs, isIsolated }: Places, path: string): string {
   if (!isIsolated) return path;
   const inWork = relativeTo(ISOLATED_PATHS.work, path);
@@ -60,10 +63,10 @@ function relativeTarget(
 }
 
 /**
- * The outputs as they are on the disk. Missing paths are skipped. Symbolic links are kept
- * as links and not followed, except for links in the work folder that a path or the fixed part of a pattern names.
- * @throws Rejection `invalidTree` for a path that exists in both folders or leads out of the work folder; a system error
- *   when one cannot be read
+ * Yields the outputs as they are on the disk, and skips missing paths. Symbolic links are kept as links and not
+ * followed, except for links in the work folder that a path or the fixed part of a pattern names.
+ * @throws Rejection `invalidTree` for a path that exists in both folders or leads out of the work folder; a system
+ *   error when one cannot be read
  */
 async function* entriesIn(places: Places, inspector: Inspector): AsyncGenerator<ScannedEntry, void> {
   const open = (folder: string) => new JobFolder(folder, inspector, (path) => onMachine(places, path));
@@ -84,7 +87,10 @@ async function* entriesIn(places: Places, inspector: Inspector): AsyncGenerator<
 
 type Known = ReadonlyMap<string, ScannedEntry['kind']>;
 
-/** One walk for all patterns, limited to folders that can contain a match. @param known what was yielded before */
+/**
+ * Yields the entries that match any pattern, in one walk over the folders that can contain a match.
+ * @param known the entries that were yielded before
+ */
 async function* matching(
   work: JobFolder,
   patterns: readonly string[],
@@ -92,7 +98,7 @@ async function* matching(
 ): AsyncGenerator<ScannedEntry, void> {
   const { named, globs, roots, linked } = await classifyPatterns(work, patterns);
   const isWanted = (path: string): boolean => named.has(path) || globs.some((matches) => matches(path));
-  // Otherwise a pattern such as `*.o` would visit every input file.
+  // The depth of the walk is limited, or a pattern such as `*.o` would visit every input file.
   const deepest = patterns.reduce(
     (most, pattern) => Math.max(most, pattern.includes('**') ? Infinity : depthOf(pattern)),
     0,
@@ -182,7 +188,7 @@ async function classifyPatterns(work: JobFolder, patterns: readonly string[]) {
   return { named, globs, roots, linked };
 }
 
-/** The paths that are not inside another one of the set. */
+/** Returns the paths that are not inside another path of the set. */
 function outermost(paths: ReadonlySet<string>): readonly string[] {
   const isIn = (path: string): boolean => {
     if (path !== '' && paths.has('')) return true;
@@ -194,7 +200,7 @@ function outermost(paths: ReadonlySet<string>): readonly string[] {
   return [...paths].filter((path) => !isIn(path));
 }
 
-/** The folders of a pattern before its first part with a wildcard. */
+/** Returns the folders of a pattern before its first part with a wildcard. */
 function fixedPartOf(pattern: string): string {
   const parts = pattern.split('/');
   const first = parts.findIndex((part) => /[*?[\]{}()!]/.test(part));

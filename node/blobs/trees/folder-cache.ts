@@ -14,7 +14,7 @@ const READS_PER_TURN = 64;
 /** Caches recently read folders of trees: the jobs of a graph share most of them. */
 export class FolderCache {
   readonly #read: (name: BlobName) => Promise<Uint8Array>;
-  /** By hash. */
+  /** The bytes of the cached folders, by hash. */
   readonly #known: LRUCache<string, Uint8Array>;
   readonly #reading = new SharedTasks<Uint8Array>();
   #reads = 0;
@@ -26,7 +26,10 @@ export class FolderCache {
     this.#known = new LRUCache({ maxSize: maxBytes, sizeCalculation: ({ length }) => Math.max(1, length) });
   }
 
-  /** @throws the errors of `read`, which are not cached */
+  /**
+   * Returns the bytes of a folder.
+   * @throws the errors of the constructor's `read`, which are not cached
+   */
   async read(name: BlobName): Promise<Uint8Array> {
     if ((this.#reads += 1) % READS_PER_TURN === 0) await nextTurn();
     const { hash } = name;
@@ -37,7 +40,10 @@ export class FolderCache {
     return bytes;
   }
 
-  /** Reads those of a batch of folders together that are not cached. @throws the errors of `readMany` */
+  /**
+   * Reads the folders of a batch that are not cached, all in one call.
+   * @throws the errors of `readMany`
+   */
   async prefetch(
     folders: readonly Digest[],
     readMany: (digests: readonly Digest[]) => Promise<readonly Uint8Array[]>,
@@ -45,7 +51,7 @@ export class FolderCache {
     const missing = folders.filter(({ hash }) => !this.#known.has(hash) && this.#reading.running(hash) === undefined);
     if (missing.length === 0) return;
     const contents = await readMany(missing);
-    // Copies, because one folder would keep the buffer of all in memory.
+    // Each folder is copied, or a single one would keep the buffer of the whole batch in memory.
     for (const [at, folder] of missing.entries()) this.remember(folder, new Uint8Array(contents[at] ?? []));
   }
 

@@ -14,7 +14,7 @@ export interface FolderUpdateDependencies {
 export interface FolderUpdateOptions {
   /** The path of the folder, which does not exist yet. */
   readonly root: string;
-  /** As in `FolderContents`. */
+  /** The way in which the files are made: see `FolderContents.style`. */
   readonly style: string;
   readonly signal: AbortSignal;
 }
@@ -26,8 +26,8 @@ type Base = KeptFolder | 'present' | 'empty';
 const CANDIDATES_MAX = 8;
 
 /**
- * Assembles the folders of a tree from kept ones, and finds the files that are still missing. It visits only the folders
- * that differ, so its work follows the size of the change.
+ * Assembles the folders of a tree from kept ones, and finds the files that are still missing. It visits only the
+ * folders that differ, so its work follows the size of the change.
  */
 export class FolderUpdate {
   /** The files and symbolic links that the caller has to create, with their whole paths. */
@@ -37,7 +37,10 @@ export class FolderUpdate {
   readonly #dependencies: FolderUpdateDependencies;
   readonly #options: FolderUpdateOptions;
   readonly #leaves = new Map<Outline, ReadonlyMap<string, Leaf>>();
-  /** By the ids of both folders. Each level of a tree compares the levels below it again. */
+  /**
+   * The results of `#gainOf` by the ids of both folders, because each level of a tree compares the levels below it
+   * again.
+   */
   readonly #gains = new Map<string, number>();
   #steps = 0;
 
@@ -46,12 +49,19 @@ export class FolderUpdate {
     this.#options = options;
   }
 
-  /** @throws the errors of the source; a system error. The contents of the folder are not known then */
+  /**
+   * Creates the wanted folder, except for the entries in `missing`.
+   * @throws the errors of the source; a system error. The contents of the folder are unknown after a failure
+   */
   async assemble(wanted: Outline): Promise<void> {
     await this.#provide('', undefined, wanted);
   }
 
-  /** @param origin the path below the root, with a slash before each name @param present what is there now */
+  /**
+   * Turns the folder at `origin` into the wanted one.
+   * @param origin the path below the root, with a slash before each name
+   * @param present what is at that path now
+   */
   async #provide(origin: string, present: Outline | undefined, wanted: Outline): Promise<void> {
     if (present?.id === wanted.id) return;
     await this.#pause();
@@ -59,12 +69,12 @@ export class FolderUpdate {
     if (base.id !== wanted.id) await this.#change(origin, base, wanted);
   }
 
-  /** Puts the folder in place from which the wanted one takes the least work. @returns what it contains */
+  /** Puts in place the folder from which the wanted one takes the least work, and returns what it contains. */
   async #placeBase(origin: string, present: Outline | undefined, wanted: Outline): Promise<Outline> {
     const { kept } = this.#dependencies;
     const path = this.#options.root + origin;
     let base = await this.#chooseBase(origin, present, wanted);
-    // Another job may have taken it meanwhile.
+    // Another job may have taken the chosen folder meanwhile.
     while (typeof base === 'object' && !kept.has(base)) base = await this.#chooseBase(origin, present, wanted);
     if (base === 'present' && present !== undefined) return present;
     if (present !== undefined) this.#setAside(origin, present);
@@ -97,9 +107,9 @@ export class FolderUpdate {
   }
 
   /**
-   * The size of what a folder has in common with the wanted one, less that of the files which would be deleted. If it is
-   * negative, the folder is worth more to the jobs that use it as it is, such as those with another toolchain. Its other
-   * subfolders do not count, because they are kept.
+   * Returns the size of what a folder has in common with the wanted one, less that of the files that would be deleted.
+   * A negative result means that the folder is worth more to the jobs that use it as it is, such as those with another
+   * toolchain. Its other subfolders do not count, because they are kept.
    */
   async #gainOf(base: Outline, wanted: Outline): Promise<number> {
     const pair = `${base.id} ${wanted.id}`;
@@ -119,7 +129,10 @@ export class FolderUpdate {
     return gain;
   }
 
-  /** Entries are removed before others are added, because a name may pass from a file or link to a folder. */
+  /**
+   * Changes the base folder into the wanted one. Entries are removed before others are added, because a name may pass
+   * from a file or link to a folder.
+   */
   async #change(origin: string, base: Outline, wanted: Outline): Promise<void> {
     const path = this.#options.root + origin;
     // A worker can fetch a blob only after it has read, for this job, the folder that lists it.

@@ -25,7 +25,10 @@ export interface PlacedFile extends InputFile {
 /** The bytes of blobs by their hash. */
 type Contents = ReadonlyMap<string, Uint8Array | undefined>;
 
-/** Fails if there is something at the path, also a link. Shares the bytes on file systems that can. */
+/**
+ * The flags of a copy that fails if anything exists at the path, even a link, and shares its blocks on file systems
+ * that can.
+ */
 const NEW_COPY = constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE;
 
 /**
@@ -69,7 +72,7 @@ export class InputFiles {
     if (sharing === 'shared') return tryLink(cached, file.path);
     if (!this.#cache.hasRoom(size)) return false;
     copyFileSync(cached, file.path, NEW_COPY);
-    finish(file.path, file.kind, sharing);
+    setModeAndTime(file.path, file.kind, sharing);
     return true;
   }
 
@@ -103,7 +106,10 @@ export class InputFiles {
     await this.placeSmall(later, sharing, signal);
   }
 
-  /** @throws Fault `diskFull`; the errors of the blob's writer; a system error */
+  /**
+   * Places a large file, and fetches it first if it is not cached.
+   * @throws Fault `diskFull`; the errors of the blob's writer; a system error
+   */
   async placeLarge(file: PlacedFile, sharing: InputSharing, signal: AbortSignal): Promise<void> {
     const key = fetchKey(file);
     for (;;) {
@@ -114,8 +120,8 @@ export class InputFiles {
   }
 
   /**
-   * Called before the files of a job are placed, so that none is written and no cached one is removed for a job that
-   * does not fit on the disk.
+   * Checks that the files of a job fit on the disk. Call it before they are placed, so that no file is written and no
+   * cached file is removed for a job that does not fit.
    * @param most the total size of the files, in which equal ones count several times
    * @throws Fault `diskFull` if they do not fit even without the other cached files
    */
@@ -140,17 +146,20 @@ export class InputFiles {
     if (missing > 0) this.#cache.expectRoom(missing, this.#cache.bytes - cached);
   }
 
-  /** Whether files of this total size fit on the disk even if none is cached. A copy may also be added to the cache. */
+  /**
+   * Returns whether files of this total size fit on the disk even if none is cached. Copies count twice, because each
+   * may also be added to the cache.
+   */
   hasRoom(bytes: number, sharing: InputSharing): boolean {
     return this.#cache.hasRoom(sharing === 'shared' ? bytes : 2 * bytes);
   }
 
-  /** As `FileCache.lists`. */
+  /** Returns whether the cache lists this content, even if its file is not usable. */
   isCached(digest: Digest): boolean {
     return this.#cache.lists(digest);
   }
 
-  /** As in `FileCache`. */
+  /** Returns the space that is left for input files. */
   room(): Room {
     return this.#cache.room();
   }
@@ -160,12 +169,12 @@ export class InputFiles {
     await this.#cache.trim('');
   }
 
-  /** As `FileWriter.settled`. */
+  /** Waits for the files that were sent to the writer thread so far. */
   async settled(): Promise<void> {
     await this.#writer.settled();
   }
 
-  /** As `FileCache.giveWay`. */
+  /** Removes cached files until jobs have room again: see `FileCache.giveWay`. */
   async giveWay(removable: number): Promise<void> {
     await this.#cache.giveWay(removable);
   }
@@ -178,7 +187,10 @@ export class InputFiles {
     return making;
   }
 
-  /** A blob of this machine is not cached just to be copied. */
+  /**
+   * Fetches small files and creates them. If the job gets copies, the blobs that are on this machine anyway are not
+   * cached.
+   */
   async #fetch(files: readonly PlacedFile[], sharing: InputSharing, signal: AbortSignal): Promise<void> {
     const digests = [...new Map(files.map(({ digest }) => [digest.hash, digest])).values()];
     const areHere = sharing === 'shared' ? [] : await this.#blobs.areHere(digests);
@@ -191,7 +203,7 @@ export class InputFiles {
     await this.#cache.trim(this.#cache.addPack(toPack.map((name) => ({ name, bytes: bytesOf(name, contents) }))));
   }
 
-  /** Each file is written in the folder of the job, and a shared one is linked from there into the cache. */
+  /** Writes each file in the folder of the job, and links a shared one from there into the cache. */
   async #create(
     files: readonly PlacedFile[],
     contents: Contents,
@@ -223,7 +235,10 @@ export class InputFiles {
     if (last !== '') await this.#cache.trim(last);
   }
 
-  /** @returns false when the file must be written first @throws Fault `diskFull`; a system error */
+  /**
+   * Copies a cached file. Returns false if the file must be written to the cache first.
+   * @throws Fault `diskFull`; a system error
+   */
   async #copy(file: PlacedFile, sharing: InputSharing): Promise<boolean> {
     if (this.#cache.use(file) === null) return false;
     await this.#cache.makeRoom(file.digest.size, cacheFileName(file));
@@ -232,11 +247,11 @@ export class InputFiles {
     try {
       await copyFile(cached, file.path, NEW_COPY);
     } catch (error) {
-      // It was removed from the cache meanwhile.
+      // The file may have been removed from the cache meanwhile.
       if (errorCode(error) === 'ENOENT' && this.#cache.use(file) === null) return false;
       throw error;
     }
-    finish(file.path, file.kind, sharing);
+    setModeAndTime(file.path, file.kind, sharing);
     return true;
   }
 
@@ -249,7 +264,7 @@ export class InputFiles {
     const unfinished = `${this.#cache.pathOf(name)}.${randomUUID()}${UNFINISHED}`;
     try {
       await this.#blobs.write(file.digest, unfinished);
-      finish(unfinished, file.kind, 'shared');
+      setModeAndTime(unfinished, file.kind, 'shared');
       this.#cache.add(file, (path) => renameSync(unfinished, path));
     } catch (error) {
       await rm(unfinished, { force: true });
@@ -259,7 +274,10 @@ export class InputFiles {
   }
 }
 
-/** @throws Rejection `invalidTree` */
+/**
+ * Returns the bytes of a blob, which must have the declared size.
+ * @throws Rejection `invalidTree`
+ */
 function bytesOf(digest: Digest, contents: Contents): Uint8Array {
   const bytes = contents.get(digest.hash);
   assert(bytes !== undefined, 'there are bytes for each digest');
@@ -272,12 +290,15 @@ function bytesToCreate(files: readonly PlacedFile[], sharing: InputSharing): num
   return created.values().reduce((sum, { digest }) => sum + digest.size, 0);
 }
 
-/** With the size, so that a job whose tree declares a wrong one fails alone. */
+/** Returns the key of a fetch. It includes the size, so that a job whose tree declares a wrong size fails alone. */
 function fetchKey(file: InputFile): string {
   return `${cacheFileName(file)}/${file.digest.size}`;
 }
 
-/** @returns false if the file has as many links as the file system allows, so that the caller writes a new one */
+/**
+ * Creates a hard link. Returns false if the file has as many links as the file system allows, so that the caller writes
+ * a new one.
+ */
 function tryLink(cached: string, path: string): boolean {
   try {
     linkSync(cached, path);
@@ -288,7 +309,7 @@ function tryLink(cached: string, path: string): boolean {
   }
 }
 
-function finish(path: string, kind: FileKind, sharing: InputSharing): void {
+function setModeAndTime(path: string, kind: FileKind, sharing: InputSharing): void {
   chmodSync(path, fileMode(kind, sharing));
   lutimesSync(path, modificationTime(sharing), modificationTime(sharing));
 }

@@ -18,7 +18,7 @@ export interface InputLoansDependencies {
 
 /** Smaller inputs are created again for each job, which takes less time than mounting them. */
 export const LENT_FROM = { entries: 256, copiedBytes: 16 * 1024 * 1024 } as const;
-/** The folder of an attempt whose runner process has died never returns. */
+/** The maximum number of remembered loans. The folder of an attempt whose runner process has died is never returned. */
 const LOANS_MAX = 4096;
 
 /**
@@ -34,7 +34,11 @@ export class InputLoans {
     this.#dependencies = dependencies;
   }
 
-  /** @returns false if the inputs are too small, and nothing was created @throws as `JobTrees.materialise` */
+  /**
+   * Assembles a folder with the inputs, and lends it.
+   * @returns false if the inputs are too small, in which case nothing was created
+   * @throws as `JobTrees.materialise`
+   */
   async lend(
     parts: readonly TreePart[],
     folder: string,
@@ -63,7 +67,10 @@ export class InputLoans {
     return true;
   }
 
-  /** As `JobTrees.takeBackInputs`. @throws a system error */
+  /**
+   * Ends a loan, and keeps its folder for later jobs: see `JobTrees.takeBackInputs`.
+   * @throws a system error
+   */
   async takeBack(loan: string, places: readonly string[]): Promise<void> {
     const { kept, files } = this.#dependencies;
     const contents = this.#lent.get(loan) ?? null;
@@ -75,7 +82,7 @@ export class InputLoans {
     await files.trim();
   }
 
-  /** The folder of this loan will not have its contents any more. */
+  /** Abandons a loan whose folder will no longer have the contents with which it was lent. */
   forget(loan: string): void {
     this.#lent.delete(loan);
   }
@@ -96,7 +103,7 @@ export class InputLoans {
 
     if (terms.owner === null) return;
     const owned = files.filter(({ kind }) => needsOwner(kind, terms.sharing)).map(({ path }) => path);
-    await give([...update.created, ...owned], terms.owner);
+    await changeOwner([...update.created, ...owned], terms.owner);
   }
 }
 
@@ -104,7 +111,7 @@ function styleOf({ sharing, owner }: LoanTerms): string {
   return owner === null ? sharing : `${sharing}:${owner.uid}:${owner.gid}`;
 }
 
-async function give(paths: readonly string[], { uid, gid }: FileOwner): Promise<void> {
+async function changeOwner(paths: readonly string[], { uid, gid }: FileOwner): Promise<void> {
   for (const [at, path] of paths.entries()) {
     if ((at + 1) % FILES_PER_TURN === 0) await nextTurn();
     chownSync(path, uid, gid);

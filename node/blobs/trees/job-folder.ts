@@ -4,15 +4,17 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { below, ifExists, type Inspector } from './inspector.ts';
 import type { ScannedEntry } from './scan-folder.ts';
 
-/** No path in the folder is this one. */
+/** The target of a path that leads out of the folder. No path in the folder has this value. */
 export const OUTSIDE = '..';
 
-/** Linux follows no more symbolic links in one path. */
+/** The maximum number of symbolic links that Linux follows in one path. */
 const LINKS_MAX = 40;
-/** Yield to the event loop after this many entries. */
+/** The number of entries after which a walk yields to the event loop. */
 const ENTRIES_PER_TURN = 256;
 
-/** The work folder of a job that has ended, or its folder of outputs. Paths are relative to it; the folder itself is ''. */
+/**
+ * The work folder of a job that has ended, or its folder of outputs. Paths are relative to it; the folder itself is ''.
+ */
 export class JobFolder {
   readonly #root: string;
   readonly #inspector: Inspector;
@@ -27,12 +29,12 @@ export class JobFolder {
     this.#onMachine = onMachine;
   }
 
-  /** The job may have replaced or removed the folder. */
+  /** Whether the folder still exists. The job may have replaced or removed it. */
   get exists(): boolean {
     return ifExists(() => lstatSync(this.#root).isDirectory()) ?? false;
   }
 
-  /** Null when there is no such entry or its path leads through a symbolic link. */
+  /** Returns the entry at a path, or null if there is none or the path leads through a symbolic link. */
   entryAt(path: string): ScannedEntry | null {
     for (let end = path.indexOf('/'); end !== -1; end = path.indexOf('/', end + 1)) {
       const folder = path.slice(0, end);
@@ -43,7 +45,7 @@ export class JobFolder {
   }
 
   /**
-   * The entry at a path, followed by its contents, each folder before its own.
+   * Yields the entry at a path and everything below it, each folder before its contents.
    * @param descends is asked after a folder was yielded whether its contents are wanted
    */
   async *entriesFrom(
@@ -62,9 +64,9 @@ export class JobFolder {
   }
 
   /**
-   * Where a path leads that goes through symbolic links. The system cannot follow them, because the job may have seen the
+   * Resolves a path that goes through symbolic links. The system cannot follow them, because the job may have seen the
    * folder at another path, and with other entries.
-   * @returns null when nothing is there; `OUTSIDE` if it leads out of the folder
+   * @returns null if nothing is at the path, or `OUTSIDE` if it leads out of the folder
    */
   targetOf(path: string, links = 0): string | null {
     if (links > LINKS_MAX) return null;
@@ -89,7 +91,7 @@ export class JobFolder {
     return reached;
   }
 
-  /** As `targetOf`, for an absolute path. */
+  /** Resolves an absolute path as `targetOf` resolves a relative one. */
   #follow(path: string, links: number): string | null {
     const real = realpathSync(this.#root);
     const inside = relativeTo(this.#root, path) ?? relativeTo(real, path);
@@ -107,7 +109,7 @@ export class JobFolder {
   }
 }
 
-/** The rest of a path that begins with a folder; null if it does not. */
+/** Returns the rest of a path that begins with this folder, or null if it does not begin so. */
 export function relativeTo(folder: string, path: string): string | null {
   return path === folder || path.startsWith(`${folder}/`) ? path.slice(folder.length + 1) : null;
 }

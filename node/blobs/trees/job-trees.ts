@@ -35,9 +35,10 @@ import { writeListed } from './write-listed.ts';
 /** A partial measurement of this length is enough to decide whether the files of a folder fill the disk. */
 const MEASURE_MS = 2_000;
 
-/** Kept folders may take this part of the limit of input files. The cached files give way to them. */
+/** Kept folders may occupy this fraction of the limit of input files. The cached files give way to them. */
 const KEPT_PART = 0.5;
 
+/** Implements `JobTrees` with a cache of input files and kept input folders on this machine's disk. */
 export class DiskJobTrees implements JobTrees {
   readonly #blobs: TreeBlobs;
   readonly #files: InputFiles;
@@ -45,7 +46,10 @@ export class DiskJobTrees implements JobTrees {
   readonly #loans: InputLoans;
   readonly #outputBytes: number;
 
-  /** @throws a system error */
+  /**
+   * Opens the cache of input files, and removes the kept folders of an earlier process.
+   * @throws a system error
+   */
   static async open(
     blobs: TreeBlobs,
     { filesFolder, filesBytes, spaceBytes, outputBytes }: JobTreesOptions,
@@ -102,7 +106,7 @@ export class DiskJobTrees implements JobTrees {
     });
   }
 
-  /** As `FileCache.lists`. */
+  /** Returns whether the cache of input files lists this content, even if its file is not usable. */
   isCached(digest: Digest): boolean {
     return this.#files.isCached(digest);
   }
@@ -138,7 +142,10 @@ export class DiskJobTrees implements JobTrees {
     return bytes;
   }
 
-  /** Replaces each part that names a subtree by one whose root is that folder. @throws Rejection `invalidTree` */
+  /**
+   * Replaces each part that names a subtree by one whose root is that folder.
+   * @throws Rejection `invalidTree`
+   */
   async #selectSubtrees(parts: readonly TreePart[]): Promise<readonly TreePart[]> {
     const selected: TreePart[] = [];
     for (const { root, at, subtree } of parts) {
@@ -164,13 +171,16 @@ export class DiskJobTrees implements JobTrees {
       await materialise(parts, folder, this.#sourceFor(sharing), signal);
     } catch (error) {
       await this.#files.settled();
-      // Retried because a file that was being written may have appeared in the meantime.
+      // The removal is retried, because a file that was being written may appear in the meantime.
       await rm(folder, { recursive: true, force: true, maxRetries: 3 });
       throw error;
     }
   }
 
-  /** @param marks are added to each file */
+  /**
+   * Returns the source of folders and files for one job.
+   * @param marks are added to each file
+   */
   #sourceFor(sharing: InputSharing, marks: Pick<InputFile, 'isKept'> = {}): TreeSource {
     const mark = <File extends InputFile>(file: File): File => ({ ...file, ...marks });
     const sharingOf = (file: InputFile): InputSharing => chooseSharing(mark(file), sharing);
@@ -216,7 +226,10 @@ export class DiskJobTrees implements JobTrees {
     return { rootDigest: formatName(tree.root), entries: tree.entries.length, bytes: tree.bytes };
   }
 
-  /** Larger outputs would evict each other, or be refused only after many of them were stored. */
+  /**
+   * Rejects outputs that exceed the capacity. They would evict each other, or be refused only after many of them were
+   * stored.
+   */
   #expectWithinLimit({ files }: FolderTree): void {
     const bytes = files.values().reduce((sum, { digest }) => sum + digest.size, 0);
     if (bytes <= this.#outputBytes) return;
@@ -228,7 +241,7 @@ export class DiskJobTrees implements JobTrees {
   }
 }
 
-/** The user of the job if it is not the user of this process: the folders of a job belong to its user. */
+/** Returns the user of the job, who owns its folders, or null if that is the user of this process. */
 function otherOwnerOf(places: Pick<OutputPlaces, 'work' | 'outputs'>): number | null {
   const stats = foldersOf(places).map((path) => lstatSync(path, { throwIfNoEntry: false }));
   const uid = stats.find((found) => found !== undefined)?.uid ?? null;

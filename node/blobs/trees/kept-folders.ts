@@ -7,18 +7,18 @@ import { FILES_PER_TURN } from './file-cache.ts';
 import type { Outline } from './outlines.ts';
 
 export interface KeptFoldersOptions {
-  /** The most that the folders may occupy. */
+  /** The maximum number of bytes that the folders may occupy. */
   readonly maxBytes: number;
-  /** The space that is left for input files. */
+  /** Returns the space that is left for input files. */
   readonly room: () => Room;
 }
 
 /** What a folder on the disk contains. */
 export interface FolderContents {
   readonly outline: Outline;
-  /** Folders can replace each other only if their files were made in the same way, which this names. */
+  /** Names the way in which the files were made. Only folders of the same style can replace each other. */
   readonly style: string;
-  /** Where it was among the inputs of its last job. A later version of it is likely to be wanted there. */
+  /** The path of the folder among the inputs of its last job. A later version of it is likely to be wanted there. */
   readonly origin: string;
 }
 
@@ -28,15 +28,15 @@ export interface KeptFolder extends FolderContents {
 }
 
 export const KEPT_LIMITS = {
-  /** The entries of all kept folders, whose outlines stay in memory. */
+  /** The maximum number of entries of all kept folders, whose outlines stay in memory. */
   entries: 2_000_000,
   folders: 50_000,
   unusedMs: 24 * 60 * 60_000,
-  /** A folder that takes less is not kept, because it is created as fast as it is moved. */
+  /** A smaller folder is not kept, because it is created as fast as it is moved. */
   leastBytes: 16 * 1024,
 } as const;
 
-/** What a file or folder occupies at least. */
+/** The minimum number of bytes that a file or folder occupies. */
 const BLOCK_BYTES = 4096;
 const TRIM_EVERY_MS = 5_000;
 
@@ -45,12 +45,12 @@ const TRIM_EVERY_MS = 5_000;
  * serves one job at a time.
  *
  * What a folder contains is known only in memory, and only once it is complete. A process therefore removes the folders
- * of its predecessor, and a crash cannot leave one that is taken for another tree.
+ * of its predecessor, so that a crash cannot leave a folder that is mistaken for another tree.
  */
 export class KeptFolders {
   readonly #root: string;
   readonly #options: KeptFoldersOptions;
-  /** The least recently used first. */
+  /** All kept folders, the least recently used first. */
   readonly #all = new Set<KeptFolder>();
   readonly #byId = new Map<string, Set<KeptFolder>>();
   readonly #byOrigin = new Map<string, Set<KeptFolder>>();
@@ -64,19 +64,22 @@ export class KeptFolders {
   #removals: Promise<void> = Promise.resolve();
   #timer: NodeJS.Timeout | null = null;
 
-  /** @param root on the file system of the jobs' folders @throws a system error */
+  /**
+   * @param root a folder on the same file system as the folders of jobs
+   * @throws a system error
+   */
   constructor(root: string, options: KeptFoldersOptions) {
     this.#root = root;
     this.#options = options;
     for (const name of namesIn(root)) this.discard(`${root}/${name}`);
   }
 
-  /** What the folders occupy, including those that are being removed. */
+  /** The number of bytes that the folders occupy, including those that are being removed. */
   get bytes(): number {
     return this.#bytes + this.#leavingBytes;
   }
 
-  /** A path at which a folder can be prepared. If it stays there, the next process removes it. */
+  /** Returns a path at which a folder can be prepared. If the folder stays there, the next process removes it. */
   newPath(): string {
     if (this.#named === 0) mkdirSync(this.#root, { recursive: true, mode: 0o700 });
     this.#named += 1;
@@ -87,7 +90,7 @@ export class KeptFolders {
     return this.#byId.get(keyOf(style, id))?.values().next().value;
   }
 
-  /** The folders that were at this path among the inputs of a job, the most recent last. */
+  /** Returns the folders that were at this path among the inputs of a job, the most recent last. */
   findByOrigin(style: string, origin: string): readonly KeptFolder[] {
     return [...(this.#byOrigin.get(keyOf(style, origin)) ?? [])];
   }
@@ -96,7 +99,10 @@ export class KeptFolders {
     return this.#all.has(folder);
   }
 
-  /** Moves a kept folder to a path. @throws a system error */
+  /**
+   * Moves a kept folder to a path.
+   * @throws a system error
+   */
   take(folder: KeptFolder, path: string): void {
     this.#unlist(folder);
     try {
@@ -107,7 +113,11 @@ export class KeptFolders {
     }
   }
 
-  /** Moves a folder here that nobody uses or changes. Null: its contents are not known. @throws a system error */
+  /**
+   * Moves a folder here that is no longer used or changed. It is discarded if its `contents` are null, which means
+   * unknown.
+   * @throws a system error
+   */
   add(path: string, contents: FolderContents | null): void {
     const own = this.newPath();
     renameSync(path, own);
@@ -188,7 +198,7 @@ export class KeptFolders {
   }
 }
 
-/** An estimate, which is also a measure of the work that creating the folder takes. */
+/** Estimates the space that a folder occupies, which is also a measure of the work that creating it takes. */
 export function diskBytesOf({ entries, bytes }: Pick<Outline, 'entries' | 'bytes'>): number {
   return entries * BLOCK_BYTES + bytes;
 }
@@ -212,7 +222,10 @@ function namesIn(folder: string): readonly string[] {
   }
 }
 
-/** `fs.rm` would fill the thread pool, in which the log is synced, with one request for each file. */
+/**
+ * Removes a folder in small synchronous steps. `fs.rm` would fill the thread pool, in which the log is synced, with one
+ * request for each file.
+ */
 async function removeInTurns(folder: string): Promise<void> {
   await nextTurn();
   for (const [at, entry] of readdirSync(folder, { withFileTypes: true }).entries()) {

@@ -13,7 +13,7 @@ import { type InputFile, kindOf } from './file-kinds.ts';
 import type { PlacedFile } from './input-files.ts';
 
 export interface FolderSource {
-  /** The verified bytes of a folder. */
+  /** Returns the verified bytes of a folder. */
   read(name: BlobName): Promise<Uint8Array>;
   /** Announces a batch of small folders that are read next. */
   prefetch(folders: readonly Digest[]): Promise<void>;
@@ -22,17 +22,18 @@ export interface FolderSource {
 /** The source of a tree's folders and files. The errors of all methods end the whole operation. */
 export interface TreeSource extends FolderSource {
   /**
+   * Checks that the files fit on the disk.
    * @param most the total size of the files, in which equal ones count several times
    * @throws Fault `diskFull` if they do not fit on the disk
    */
   expectRoom(most: number, files: AsyncIterable<InputFile> | Iterable<InputFile>): Promise<void>;
-  /** These three are as in `InputFiles`. */
+  /** This method and the next two place files as those of `InputFiles` do. */
   placeKnown(file: PlacedFile): boolean;
   placeSmall(files: readonly PlacedFile[], signal: AbortSignal): Promise<void>;
   placeLarge(file: PlacedFile, signal: AbortSignal): Promise<void>;
 }
 
-/** The room on the disk is checked for one large file at a time, so only few may be in progress. */
+/** The room on the disk is checked for one large file at a time, so only a few may be in progress. */
 const LARGE_AT_ONCE = 16;
 /** While one batch of small files is written, the next ones are on their way. */
 const BATCHES_AT_ONCE = 8;
@@ -71,13 +72,13 @@ export async function materialise(
 interface LevelReading {
   readonly decoded: TreeFolders;
   readonly source: FolderSource;
-  /** Selects folders that are not read, nor those below them. Default: none. */
+  /** Selects folders that are skipped with everything below them. Default: none. */
   readonly skips?: (folder: Digest) => boolean;
 }
 
 /**
- * Reading the folders in the order of a walk would take one round trip for each that is on another machine. A benchmark
- * on one machine lacks that latency.
+ * Reads the folders of trees level by level, in batches. Reading them in the order of a walk would take one round trip
+ * for each folder that is on another machine. A benchmark on one machine lacks that latency.
  */
 export async function readLevels(
   parts: readonly TreePart[],
@@ -111,7 +112,7 @@ export async function readLevels(
   }
 }
 
-/** The entries of the trees with their whole paths, each folder before its contents. */
+/** Yields the entries of the trees with their whole paths, each folder before its contents. */
 async function* entriesOf(
   parts: readonly TreePart[],
   folder: string,
@@ -124,7 +125,10 @@ async function* entriesOf(
   }
 }
 
-/** Creates entries with whole paths, symbolic links last. @throws as `materialise` */
+/**
+ * Creates entries with whole paths, symbolic links last.
+ * @throws as `materialise`
+ */
 export async function createEntries(
   entries: AsyncIterable<TreeEntry> | Iterable<TreeEntry>,
   source: TreeSource,
@@ -177,8 +181,8 @@ function makeFolder(path: string): void {
 }
 
 /**
- * Runs tasks beside the one caller that starts them, up to a number of each kind. The first failure aborts `signal`,
- * and so does disposal while tasks are running. Nobody waits for the remaining tasks then.
+ * Runs the tasks of one caller concurrently, up to a limit for each kind. The first failure aborts `signal`, and so
+ * does disposal while tasks are running. The remaining tasks are not awaited then.
  */
 export class TaskWindow<Kind extends string> {
   readonly #free: Record<Kind, number>;
@@ -198,7 +202,10 @@ export class TaskWindow<Kind extends string> {
     return this.#failed.signal;
   }
 
-  /** Resolves when the task has started. @throws the first failure */
+  /**
+   * Resolves when the task has started.
+   * @throws the first failure
+   */
   async start(kind: Kind, task: () => Promise<void>): Promise<void> {
     while (this.#free[kind] === 0) await this.#waitForChange();
     this.signal.throwIfAborted();
@@ -207,7 +214,10 @@ export class TaskWindow<Kind extends string> {
     void this.#run(kind, task);
   }
 
-  /** @throws the first failure */
+  /**
+   * Waits for all tasks.
+   * @throws the first failure
+   */
   async finish(): Promise<void> {
     while (this.#running > 0) await this.#waitForChange();
     this.signal.throwIfAborted();

@@ -14,13 +14,14 @@ import { DECODED_FOLDERS, type FolderSource, readLevels } from './materialise.ts
 export interface Outline extends TreeSize {
   /** Folders with the same id have the same contents. */
   readonly id: string;
-  /** The blobs that list its entries. A folder into which several inputs are placed has one of each. */
+  /** The blobs that list the folder's entries. A folder into which several inputs are placed has one for each input. */
   readonly listings: readonly Listing[];
   readonly folders: ReadonlyMap<string, Outline>;
-  /** The number of files and symbolic links directly in it. */
+  /** The number of files and symbolic links directly in the folder. */
   readonly leaves: number;
-  /** The most levels of folders, and the longest path, below it. */
+  /** The greatest number of levels of folders below the folder. */
   readonly depth: number;
+  /** The length of the longest path below the folder, in bytes. */
   readonly pathBytes: number;
 }
 
@@ -34,14 +35,14 @@ export type Leaf = FileNode | SymlinkNode;
 
 export interface PlacedOutline {
   readonly outline: Outline;
-  /** The names of the folders that lead to it. */
+  /** The names of the folders that lead to the outline. */
   readonly at: readonly string[];
 }
 
 export const EMPTY_OUTLINE = createOutline('', [], [], new Map());
 
 const KNOWN_BYTES = 32 * 1024 * 1024;
-/** What an outline takes in memory besides its listing. */
+/** The memory that an outline takes besides its listing. */
 const OVERHEAD_BYTES = 512;
 
 /** Reads the outlines of trees. It remembers recent ones, so that it reads only the folders that are new. */
@@ -51,7 +52,10 @@ export class Outlines {
     sizeCalculation: (outline) => OVERHEAD_BYTES + listedBytes(outline),
   });
 
-  /** @throws Rejection `invalidTree`, `tooLarge`; the errors of the source */
+  /**
+   * Returns the outline of each tree with its position.
+   * @throws Rejection `invalidTree`, `tooLarge`; the errors of the source
+   */
   async read(parts: readonly TreePart[], source: FolderSource, signal: AbortSignal): Promise<readonly PlacedOutline[]> {
     // The cache may drop an outline while this runs, after the folders below it were skipped.
     const found = new Map<string, Outline>();
@@ -91,7 +95,10 @@ export class Outlines {
   }
 }
 
-/** The folder that contains all these trees. @throws Rejection `invalidTree` if two of them have the same path */
+/**
+ * Returns the outline of the folder that contains all these trees.
+ * @throws Rejection `invalidTree` if two of them have the same path
+ */
 export function combineOutlines(parts: readonly PlacedOutline[], path = ''): Outline {
   const [first] = parts;
   if (parts.length === 1 && first?.at.length === 0) return first.outline;
@@ -121,7 +128,7 @@ export function combineOutlines(parts: readonly PlacedOutline[], path = ''): Out
   return createOutline(`combined:${hash('sha256', JSON.stringify(contents))}`, listings, leaves, folders);
 }
 
-/** The files and symbolic links directly in a folder, by their names. */
+/** Returns the files and symbolic links directly in a folder, by their names. */
 export function leavesOf({ listings, leaves }: Outline): ReadonlyMap<string, Leaf> {
   return new Map(leaves === 0 ? [] : listings.flatMap(decodeLeaves).map((leaf) => [leaf.name, leaf]));
 }

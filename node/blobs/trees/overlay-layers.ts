@@ -15,23 +15,23 @@ interface MergedFolder {
   readonly lower: string | null;
 }
 
-/** Only root can set the attributes of the first kind, and only with those does Linux let a lower folder be renamed. */
+/** Only root can set `trusted.*` attributes, and only with those does Linux let a lower folder be renamed. */
 const IS_ROOT = process.getuid?.() === 0;
 const OPAQUE = IS_ROOT ? 'trusted.overlay.opaque' : 'user.overlay.opaque';
 const REDIRECT = 'trusted.overlay.redirect';
 /**
- * Under root, it names the input from which a file of the upper layer was copied. A later overlay would take the two for
- * one file, even if their contents differ.
+ * Under root, this attribute names the input from which a file of the upper layer was copied. A later overlay would
+ * mistake the two for one file, even if their contents differ.
  */
 const ORIGIN = 'trusted.overlay.origin';
 
 let loaded: Promise<ExtendedAttributes> | null = null;
 
 /**
- * Shows a work folder as its job saw it, after the overlay was unmounted. The lower layer has the inputs. The upper one,
- * the work folder on the disk, has what the job created or changed, and these marks of Linux:
+ * Shows a work folder as its job saw it, after the overlay was unmounted. The lower layer has the inputs. The upper
+ * one, the work folder on the disk, has what the job created or changed, and these marks of Linux:
  *
- * - A whiteout is a device file that hides the input of the same name.
+ * | - A whiteout is a device file that hides the input of the same name.
  * - An opaque folder hides the contents of the input folder of the same name.
  * - A redirect names the input folder from which a folder was renamed.
  */
@@ -41,7 +41,11 @@ export class OverlayLayers implements Inspector {
   readonly #folders: OverlayFolders;
   readonly #merged = new Map<string, MergedFolder | null>();
 
-  /** @param upper looks at what the job has written @throws Fault `diskFailed` if the inputs are gone */
+  /**
+   * Opens the layers of a job that has ended.
+   * @param upper inspects what the job has written
+   * @throws Fault `diskFailed` if the inputs are gone
+   */
   static async open(folders: OverlayFolders, upper: Inspector = PLAIN_INSPECTOR): Promise<OverlayLayers> {
     if (!isFolder(folders.inputs)) throw new Fault('diskFailed', 'its inputs are no longer on this machine');
     loaded ??= loadExtendedAttributes();
@@ -108,7 +112,7 @@ export class OverlayLayers implements Inspector {
     await nextTurn();
   }
 
-  /** Null if the job saw no folder at this path. */
+  /** Returns the layers of a folder, or null if the job saw no folder at this path. */
   #find(path: string): MergedFolder | null {
     const known = this.#merged.get(path);
     if (known !== undefined) return known;
@@ -128,13 +132,13 @@ export class OverlayLayers implements Inspector {
     if (!written.isDirectory()) return null;
     if (this.#attributes.get(upper, OPAQUE) === 'y') return { upper, lower: null };
     const origin = (IS_ROOT ? this.#attributes.get(upper, REDIRECT) : null) ?? name;
-    // A folder that was moved to another parent has its whole path there, and otherwise only its name.
+    // The redirect of a folder that was moved to another parent is its whole path, and otherwise only its name.
     if (!origin.startsWith('/')) return { upper, lower: folderIn(parent.lower, origin) };
     return { upper, lower: origin.slice(1).split('/').reduce(folderIn, this.#folders.inputs) };
   }
 }
 
-/** Null if there is no folder of this name. A symbolic link is not followed. */
+/** Returns the path of a subfolder, or null if there is no folder of this name. A symbolic link is not followed. */
 function folderIn(parent: string | null, name: string): string | null {
   return parent !== null && name !== '..' && isFolder(`${parent}/${name}`) ? `${parent}/${name}` : null;
 }

@@ -11,11 +11,11 @@ import { BLOB_LIMITS } from '../bytes/limits.ts';
 import { type FolderFile, type FolderTree, READ_ONLY, readSmallFile } from './tree-of-folder.ts';
 import { pathOf } from './user-outputs.ts';
 
-/** Concurrent puts of batches and of large files. */
+/** The number of concurrent puts of batches and of large files. */
 const AT_ONCE = 4;
 
 export interface PutTreeOptions extends KeepOptions {
-  /** Whether the store may take the file at this path as it is, by a hard link, instead of copying it. */
+  /** Returns whether the store may adopt the file at this path by a hard link, instead of copying it. */
   readonly mayLink: (source: string) => boolean;
   /** A tree whose blobs need not be stored again. */
   readonly stored: BlobName | undefined;
@@ -26,7 +26,10 @@ interface EncodedFolder {
   readonly bytes: Uint8Array;
 }
 
-/** The last batch has the root, and waits for all else. A tree that fits one batch takes one put. */
+/**
+ * Stores the files and folders of a tree. The last batch has the root, and is stored after everything else. A tree that
+ * fits into one batch takes one put.
+ */
 export async function putTree(
   blobs: TreeBlobs,
   { root, files, directories }: FolderTree,
@@ -43,9 +46,9 @@ export async function putTree(
   };
   const putBatch = async (batch: readonly (FolderFile | EncodedFolder)[]): Promise<void> => {
     if (batch.some(({ bytes }) => bytes === null)) await nextTurn();
-    const held = batch.map((one): TreeBlob => {
-      if (!('source' in one)) return { name: one.digest, bytes: one.bytes, kind: 'folder' };
-      return { name: one.digest, bytes: one.bytes ?? readAgain(one), kind: 'file' };
+    const held = batch.map((item): TreeBlob => {
+      if (!('source' in item)) return { name: item.digest, bytes: item.bytes, kind: 'folder' };
+      return { name: item.digest, bytes: item.bytes ?? readAgain(item), kind: 'file' };
     });
     await blobs.putMany(held, options);
   };
@@ -64,15 +67,15 @@ export async function putTree(
 }
 
 /**
- * By the path of an open file it is copied and not linked. Another user may replace or change the file meanwhile, and
- * the digest shows whether the copy is what was read before.
+ * Stores a file through the path of its open descriptor, so that it is copied and not linked. Another user may replace
+ * or change the file meanwhile, and the digest shows whether the copy is what was read before.
  */
 async function putOpen(blobs: TreeBlobs, digest: Digest, source: string, options: KeepOptions): Promise<void> {
   await using file = await open(source, READ_ONLY);
   await blobs.putFile(digest, pathOf(file.fd), options);
 }
 
-/** Of its files and folders; none if it cannot be read. */
+/** Returns the hashes of a tree's files and folders, or an empty set if the tree cannot be read. */
 async function hashesIn(blobs: TreeBlobs, root: BlobName): Promise<ReadonlySet<string>> {
   const hashes = new Set<string>();
   const folders = new Map([[root.hash, root]]);

@@ -75,7 +75,7 @@ export async function* readTar(source: AsyncIterable<Uint8Array>): AsyncGenerato
 }
 
 function toEntry(reader: ByteReader, header: Buffer, attributes: Attributes): TarEntry {
-  const name = textOf(attributes.get('GNU.sparse.name') ?? attributes.get('path') ?? nameIn(header));
+  const name = decodeName(attributes.get('GNU.sparse.name') ?? attributes.get('path') ?? nameIn(header));
   if (SPARSE_ATTRIBUTES.some((key) => attributes.has(key))) return { name, kind: 'other', what: SPARSE };
   const type = fieldOf(header, 'type').toString('latin1');
   switch (type) {
@@ -90,7 +90,7 @@ function toEntry(reader: ByteReader, header: Buffer, attributes: Attributes): Ta
     }
     case '1':
     case '2': {
-      const target = textOf(attributes.get('linkpath') ?? untilNul(fieldOf(header, 'target')));
+      const target = decodeName(attributes.get('linkpath') ?? untilNul(fieldOf(header, 'target')));
       return { name, kind: type === '1' ? 'hardLink' : 'symlink', target };
     }
     case '5':
@@ -121,7 +121,10 @@ async function readExtension(reader: ByteReader, size: number): Promise<Buffer> 
   return padded.subarray(0, size);
 }
 
-/** Headers cost more to read than content, and the limits of trees miss those that add no entry. */
+/**
+ * Limits the total size of the headers. They cost more to read than content, and the limits of trees miss headers that
+ * add no entry.
+ */
 function expectHeadersWithinLimit(bytes: number): void {
   const limit = { name: 'archiveHeadersTotalBytes', value: LIMITS.archiveHeadersTotalBytes };
   if (bytes > limit.value) {
@@ -131,7 +134,10 @@ function expectHeadersWithinLimit(bytes: number): void {
   }
 }
 
-/** A global header (`g`) is ignored. `git archive` writes the commit there. */
+/**
+ * Adds the values of an extended header to the attributes. A global header (`g`), in which `git archive` writes the
+ * commit, is ignored.
+ */
 function addAttributes(attributes: Attributes, type: string, extension: Buffer): void {
   if (type === 'L') attributes.set('path', untilNul(extension));
   if (type === 'K') attributes.set('linkpath', untilNul(extension));
@@ -150,7 +156,9 @@ function addAttributes(attributes: Attributes, type: string, extension: Buffer):
   }
 }
 
-/** Reading to the end also verifies the checksum of a compressed archive. */
+/**
+ * Checks that only zeros follow the end marker. Reading to the end also verifies the checksum of a compressed archive.
+ */
 async function expectOnlyZeros(reader: ByteReader): Promise<void> {
   for (let bytes = await reader.read(BLOCK_BYTES); bytes !== null; bytes = await reader.read(BLOCK_BYTES)) {
     if (!bytes.equals(ZEROS.subarray(0, bytes.length))) {
@@ -166,7 +174,10 @@ function hasValidChecksum(header: Buffer): boolean {
   return Number.parseInt(header.toString('latin1', start, end), 8) === sum;
 }
 
-/** GNU's format has another magic, and stores times in the place of the prefix. */
+/**
+ * Returns the name in a header, with its prefix. GNU's format has another magic, and stores times in the place of the
+ * prefix.
+ */
 function nameIn(header: Buffer): Buffer {
   const name = untilNul(fieldOf(header, 'name'));
   const prefix = untilNul(fieldOf(header, 'prefix'));
@@ -174,7 +185,7 @@ function nameIn(header: Buffer): Buffer {
   return hasPrefix ? Buffer.concat([prefix, Buffer.from('/'), name]) : name;
 }
 
-/** A number is octal text, or binary after the byte 0x80 if it is too large for that. */
+/** Reads a numeric field, which is octal text, or binary after the byte 0x80 if the number is too large for that. */
 function numberIn(header: Buffer, name: 'mode' | 'size'): number {
   const field = fieldOf(header, name);
   if (field[0] !== 0x80) return digitsOf(untilNul(field), 8);
@@ -187,7 +198,7 @@ function digitsOf(bytes: Buffer, radix: 8 | 10): number {
   return Number.parseInt(`0${text}`, radix);
 }
 
-function textOf(bytes: Buffer): string {
+function decodeName(bytes: Buffer): string {
   const text = bytes.toString();
   if (!isUtf8(bytes)) throw invalid(`the name ${JSON.stringify(text.slice(0, 200))} in the archive is not UTF-8`);
   return text;

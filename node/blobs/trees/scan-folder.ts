@@ -13,7 +13,7 @@ export type ScannedEntry = { readonly path: string } & (
       readonly size: number;
       readonly executable: boolean;
       readonly mode: number | null;
-      /** It describes `source`, so an entry that gets another source must not keep it. */
+      /** The stamp describes `source`, so an entry that gets another source must not keep it. */
       readonly stamp?: FileStamp;
     }
   | { readonly kind: 'directory' }
@@ -24,7 +24,7 @@ export type ScannedEntry = { readonly path: string } & (
 
 export type ScannedFile = Extract<ScannedEntry, { readonly kind: 'file' }>;
 
-/** What shows that a file has changed, besides its size. */
+/** The attributes that show whether a file has changed, besides its size. */
 export interface FileStamp {
   readonly inode: number;
   readonly mtimeMs: number;
@@ -34,7 +34,7 @@ export interface FileStamp {
 export interface ScanOptions {
   /** `git` skips `.git` and everything that the `.gitignore` files in the folder exclude. */
   readonly ignore?: 'nothing' | 'git';
-  /** Entries that are omitted with their contents, by their path in the folder and its last part. */
+  /** Selects entries that are omitted with their contents, by their path in the folder and its last part. */
   readonly skips?: (path: string, name: string) => boolean;
   readonly signal?: AbortSignal;
 }
@@ -46,14 +46,14 @@ interface IgnoreFile {
 }
 
 /**
- * Yield to the event loop after this many entries: a synchronous stat takes some microseconds, and ten times that
- * through another thread.
+ * The number of entries after which a scan yields to the event loop. A synchronous stat takes microseconds, and ten
+ * times as long on another thread.
  */
 const ENTRIES_PER_TURN = 256;
 const PLAIN_MODES: readonly number[] = [0o644, 0o755];
 
 /**
- * All entries of a folder, sorted by name, each folder before its contents. Symbolic links are reported and not
+ * Yields all entries of a folder, sorted by name, each folder before its contents. Symbolic links are reported and not
  * followed.
  * @throws a system error when an entry cannot be read
  */
@@ -90,6 +90,7 @@ function listByName(folder: string): readonly Dirent[] {
 }
 
 /**
+ * Describes one entry on the disk, without following a symbolic link.
  * @param source the path on the disk
  * @param at another path that leads to the same entry
  * @throws a system error, for example when there is no such entry
@@ -105,7 +106,7 @@ export function describeAt(source: string, path: string, at = source): ScannedEn
   return { kind: 'file', path, source, size: stats.size, executable, mode, stamp: stampOf(stats) };
 }
 
-/** What a tree keeps of the mode of a file. */
+/** Returns what a tree keeps of the mode of a file. */
 export function fileMode(mode: number): { readonly executable: boolean; readonly mode: number | null } {
   const permissions = mode & 0o777;
   return { executable: (permissions & 0o100) !== 0, mode: PLAIN_MODES.includes(permissions) ? null : permissions };
@@ -133,7 +134,10 @@ function withIgnoreFile(folder: string, path: string, above: readonly IgnoreFile
   return [...above, { at: path === '' ? '' : `${path}/`, rules: ignore().add(text) }];
 }
 
-/** As in git: the deepest `.gitignore` file wins, and nothing below an ignored folder can be included again. */
+/**
+ * Returns whether git would ignore an entry. The deepest `.gitignore` file wins, and nothing below an ignored folder
+ * can be included again.
+ */
 function isIgnored(path: string, entry: Dirent, files: readonly IgnoreFile[]): boolean {
   if (entry.name === '.git') return true;
   for (const { at, rules } of files.toReversed()) {

@@ -20,9 +20,9 @@ export interface FolderFile {
 }
 
 export interface HashedEntries {
-  /** By hash; equal files share one entry. */
+  /** The files by hash, so that equal files share one entry. */
   readonly files: ReadonlyMap<string, FolderFile>;
-  /** Total bytes of all files, with duplicates. */
+  /** The total size of all files, including duplicates. */
   readonly bytes: number;
   readonly entries: readonly TreeEntry[];
 }
@@ -36,7 +36,7 @@ export interface KnownDigests {
 }
 
 export interface TreeOptions {
-  /** Names all folders and files; SHA-256 by default. */
+  /** The function that names all folders and files. Default: SHA-256. */
   readonly digestFunction?: DigestFunction;
   /** The id of the user who made the folder; null for the user of this process, who can read the same files. */
   readonly owner?: number | null;
@@ -52,10 +52,13 @@ type KeptEntry = Exclude<ScannedEntry, { readonly kind: 'other' }>;
 type Scanned = AsyncIterable<ScannedEntry> | readonly ScannedEntry[];
 
 const KIB = 1024;
-/** Large files that are read concurrently. */
+/** The number of large files that are read concurrently. */
 const READS_AT_ONCE = 4;
 const CHUNK_BYTES = KIB * KIB;
-/** Small files are read synchronously, so yield to the event loop after this much. Each counts more than its size. */
+/**
+ * Small files are read synchronously, so hashing yields to the event loop after this many bytes. Each file counts
+ * `FILE_COST_BYTES` more than its size.
+ */
 const BYTES_PER_TURN = 2 * KIB * KIB;
 const FILE_COST_BYTES = 32 * KIB;
 
@@ -69,13 +72,16 @@ export async function treeOf(scanned: Scanned, options: TreeOptions = {}): Promi
   return { ...buildTree(hashed.entries, await digester(options.digestFunction ?? 'sha256')), ...hashed };
 }
 
-/** Hashes the scanned files. The entries keep their order. @throws as `treeOf` */
+/**
+ * Hashes the scanned files. The entries keep their order.
+ * @throws as `treeOf`
+ */
 export async function hashEntries(scanned: Scanned, options: TreeOptions = {}): Promise<HashedEntries> {
   const { digestFunction: by = 'sha256', owner = null, holder = new HeldFiles(), expectAt, known, onHashed } = options;
   const found = await collectEntries(scanned);
   const digestOf = await digester(by);
   const files = new Map<string, FolderFile>();
-  /** By the position of the entry. */
+  /** The digests by the position of their entry. */
   const digests = Array.from<Digest | undefined>({ length: found.length });
   const checkOf =
     ({ path, source }: ScannedFile) =>
@@ -83,7 +89,7 @@ export async function hashEntries(scanned: Scanned, options: TreeOptions = {}): 
       expectAt?.(file, source);
       if (owner !== null) expectReadable(file, path, owner);
     };
-  /** @param bytes those of a small file that was just read */
+  /** Records the digest of a file. `bytes` is the content of a small file that was just read, or null. */
   const add = (at: number, { source }: ScannedFile, digest: Digest, bytes: Uint8Array | null): void => {
     digests[at] = digest;
     if (!files.has(digest.hash)) files.set(digest.hash, { digest, source, bytes: bytes && holder.keep(digest, bytes) });
@@ -148,14 +154,14 @@ async function collectEntries(scanned: Scanned): Promise<readonly KeptEntry[]> {
 }
 
 /**
- * A process that the job left behind may have replaced the file with a link or a FIFO; the first must not be followed,
- * the second must not block.
+ * The flags for opening an output. A process that the job left behind may have replaced the file with a link, which
+ * must not be followed, or with a FIFO, which must not block.
  */
 export const READ_ONLY = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
 /**
- * A user can link to a file without permission to read it. Checks the open file, because its path may lead to another
- * one by now.
+ * Checks that the user may read a file, because a user can link to a file without that permission. The open file is
+ * checked, because its path may lead to another one by now.
  * @throws Rejection `invalidTree`
  */
 function expectReadable(file: number, path: string, user: number): void {
@@ -164,12 +170,19 @@ function expectReadable(file: number, path: string, user: number): void {
   throw invalid(`${path} is a hard link to a file of another user that is not world-readable`);
 }
 
-/** Reads synchronously. @returns more or fewer bytes than `size` when the file has changed @throws a system error */
+/**
+ * Reads a small file synchronously. The result has more or fewer bytes than `size` if the file has changed.
+ * @throws a system error
+ */
 export function readSmallFile(path: string, size: number): Uint8Array {
   return readInto(Buffer.allocUnsafe(size + 1), path, () => {});
 }
 
-/** @param room one byte more than the file should have @param check throws if the open file must not be read */
+/**
+ * Reads a file into `room`, and returns the part that was filled.
+ * @param room must be one byte larger than the file should be
+ * @param check throws if the open file must not be read
+ */
 function readInto(room: Uint8Array, path: string, check: (file: number) => void): Uint8Array {
   const file = openSync(path, READ_ONLY);
   try {
@@ -177,8 +190,10 @@ function readInto(room: Uint8Array, path: string, check: (file: number) => void)
     let length = 0;
     let read = 0;
     // A read that stops at the expected size, short of what was asked for, has reached the end.
-    do length += read = readSync(file, room, length, room.length - length, null);
-    while (read > 0 && length < room.length - 1);
+    do {
+      read = readSync(file, room, length, room.length - length, null);
+      length += read;
+    } while (read > 0 && length < room.length - 1);
     return room.subarray(0, length);
   } finally {
     closeSync(file);
@@ -211,19 +226,19 @@ function tooMany(): Rejection {
 
 /** Provides the memory into which small files are read: a buffer for each would cost as much as reading it. */
 export interface FileHolder {
-  /** Memory for the next file, which the one after it overwrites unless it is kept. */
+  /** Returns memory for the next file. The file after it overwrites that memory, unless `keep` has kept it. */
   room(size: number): Uint8Array;
   /**
-   * Called for each file whose content is new.
-   * @param bytes the start of the last `room`
-   * @returns null when they are not held
+   * Offers the bytes of a file whose content is new.
+   * @param bytes the start of the memory that `room` returned last
+   * @returns the bytes, or null if they are not held
    */
   keep(digest: Digest, bytes: Uint8Array): Uint8Array | null;
   /** Called after some files, to let other work run. */
   pause(): Promise<void>;
 }
 
-/** Bytes of small files that are held in memory for the puts that follow. */
+/** The maximum total size of the small files that are held in memory for the puts that follow. */
 const KEPT_BYTES = 4 * 1024 * 1024;
 const BUFFER_BYTES_MAX = 1024 * 1024;
 

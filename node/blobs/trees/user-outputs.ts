@@ -10,12 +10,12 @@ import { describeAt, type ScannedEntry } from './scan-folder.ts';
 const OPEN_FOLDER = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 
 /**
- * Looks at the outputs of a job that ran as another user than this process. Processes of that user may still replace a
- * folder by a link to one that only this process can read, so each folder and file is opened first, and then it is
- * checked where that one is. Only for Linux, as such jobs are.
+ * Inspects the outputs of a job that ran as a different user than this process. Processes of that user may still
+ * replace a folder with a link to one that only this process can read. Each folder and file is therefore opened first,
+ * and then the location of the open file is checked. This works only on Linux, as do such jobs.
  */
 export class UserOutputs implements Inspector {
-  /** Where the folders of the job are, and the same without symbolic links. */
+  /** The paths of the job's folders, as given and without symbolic links. */
   readonly #roots: readonly { readonly path: string; readonly real: string }[];
 
   /** @throws a system error */
@@ -29,12 +29,18 @@ export class UserOutputs implements Inspector {
     return this.#within(source, (folder) => listFolder(source, path, folder));
   }
 
-  /** As `describeAt`. @throws Rejection `invalidTree` if a folder above it was replaced; a system error */
+  /**
+   * Describes one entry, as `describeAt` does.
+   * @throws Rejection `invalidTree` if a folder above the entry was replaced; a system error
+   */
   describe(source: string, path: string): ScannedEntry {
     return this.#within(dirname(source), (folder) => describeAt(source, path, join(folder, basename(source))));
   }
 
-  /** @throws Rejection `invalidTree` unless the open file or folder is at this path, without symbolic links */
+  /**
+   * Checks that an open file or folder is at this path, without symbolic links.
+   * @throws Rejection `invalidTree`
+   */
   expectAt(file: number, path: string): void {
     const root = this.#roots.find((folder) => path === folder.path || path.startsWith(`${folder.path}/`));
     assert(root !== undefined, 'only the outputs of the job are inspected');
@@ -43,7 +49,10 @@ export class UserOutputs implements Inspector {
     throw invalid(`${inside.slice(1)} was replaced while it was read`);
   }
 
-  /** @param look gets a path that leads to the folder even if another one is in its place by now */
+  /**
+   * Opens and checks a folder, and calls `look` with a path that leads to it even if another folder has replaced it
+   * since.
+   */
   #within<Result>(path: string, look: (folder: string) => Result): Result {
     const file = openSync(path, OPEN_FOLDER);
     try {
@@ -55,7 +64,7 @@ export class UserOutputs implements Inspector {
   }
 }
 
-/** Leads to an open file, wherever it is. */
+/** Returns a path that leads to an open file, wherever that file is. */
 export function pathOf(file: number): string {
   return `/proc/self/fd/${file}`;
 }

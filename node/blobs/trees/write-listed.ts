@@ -4,10 +4,13 @@ import type { Digest } from '../../../src/content/cas/digest.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
 import { openListed } from './read-directory.ts';
 
-/** Ends the stream of a blob whose bytes were wrong, if opening the blob again gives another copy. */
+/** The error that ends the stream of a blob whose bytes were wrong, if opening the blob again yields another copy. */
 export class WrongCopy extends Fault {}
 
-/** Writes a large blob that a folder lists to a path that does not exist yet. @throws as `openListed`; a system error */
+/**
+ * Writes a large blob that a folder lists to a path that does not exist yet.
+ * @throws as `openListed`; a system error
+ */
 export async function writeListed(blobs: Pick<TreeBlobs, 'open'>, digest: Digest, path: string): Promise<void> {
   const write = async (): Promise<void> => {
     await writeFile(path, await openListed(blobs, digest), { flag: 'wx', mode: 0o600 });

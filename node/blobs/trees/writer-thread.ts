@@ -2,7 +2,7 @@ import { connectToParent } from '../../platform/threads/thread-calls.ts';
 import { createFile } from './file-kinds.ts';
 import type { WriterThread } from './file-writer.ts';
 
-/** The thread of a `FileWriter`. */
+// The entry point of the thread of a `FileWriter`.
 
 connectToParent().serve<WriterThread>({
   ping: async () => undefined,

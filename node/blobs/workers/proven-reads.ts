@@ -15,7 +15,7 @@ import { BATCH, digestHeader, READ_AHEAD, sizeHeader, withSizes } from './transf
 
 interface Entry {
   readonly content: ProvenRead['content'];
-  /** As its folder declares; null for the root. */
+  /** The size that the entry's folder declares, or null for the root. */
   readonly size: number | null;
 }
 
@@ -23,14 +23,19 @@ type Found = BlobName & Entry;
 
 interface Blobs extends Pick<TreeBlobs, 'readFolder' | 'readMany' | 'prefetchFolders'> {
   open(name: BlobName, range: ByteRange): Promise<OpenBlob>;
-  /** As `Bucket.addressOf`. Null also if the cluster has no bucket. */
+  /**
+   * Returns the address of a blob in the bucket (`Bucket.addressOf`), or null if it has none or the cluster has no
+   * bucket.
+   */
   addressOf(name: BlobName): Promise<AddressedBlob | null>;
 }
 
 /** How long a decoded folder stays in memory, for the further requests for the same tree. */
 const DECODED_MS = 60_000;
 
-/** Reads blobs for a caller who shows that they belong to a tree. Only the folders on the way are decoded. */
+/**
+ * Reads blobs for a caller that proves that they belong to a tree. Only the folders on the path to them are decoded.
+ */
 export class ProvenReads {
   readonly #blobs: Blobs;
   readonly #ahead: ReadAhead;
@@ -46,7 +51,7 @@ export class ProvenReads {
     this.#ahead = new ReadAhead(blobs);
   }
 
-  /** As `WorkerBlobs.readProven`. */
+  /** Answers a read of a worker: see `WorkerBlobs.readProven`. */
   async read(read: ProvenRead): Promise<Transferred | AddressedBlob> {
     const found = await this.#follow(read);
     const wanted = read.wanted.map((position) => found[position] ?? notInTree());
@@ -61,12 +66,12 @@ export class ProvenReads {
     if (wanted.reduce((sum, { size }) => sum + (size ?? Infinity), 0) > BATCH.bytes) {
       throw new Rejection('tooLarge', `several blobs in one request may have at most ${BATCH.bytes} bytes`);
     }
-    // All are read first, because a failure could not be explained once the answer has begun.
+    // All blobs are read first, because a failure could not be reported once the answer has begun.
     const digests = wanted.map(({ function: by, hash, size }) => ({ function: by, hash, size: size ?? 0 }));
     return singleChunk(withSizes(await this.#blobs.readMany(digests)));
   }
 
-  /** Null if the root alone is too large. */
+  /** Returns the root of a tree together with blobs below it, or null if the root alone is too large. */
   async #readAhead({ root, reader }: ProvenRead): Promise<Uint8Array | null> {
     const rootBytes = await this.#blobs.readFolder(root);
     if (rootBytes.length > READ_AHEAD.bytes) return null;
@@ -75,7 +80,10 @@ export class ProvenReads {
     return Buffer.concat([sizeHeader(rootBytes.length), rootBytes, ...records]);
   }
 
-  /** Level by level, so that the folders which other members hold are read together. */
+  /**
+   * Verifies the steps, and returns the blob at each position. It works level by level, so that folders on other
+   * members are read together.
+   */
   async #follow({ root, content, steps }: ProvenRead): Promise<readonly Found[]> {
     const found: Found[] = [{ ...root, content, size: null }];
     const stepsFrom = Map.groupBy(steps.entries(), ([at, [folder]]) =>
@@ -116,7 +124,10 @@ export class ProvenReads {
     return entries;
   }
 
-  /** Null also for a wrong size, which `#open` then refuses. */
+  /**
+   * Returns the address of a blob in the bucket, or null. A blob with a wrong size also yields null, and `#open` then
+   * refuses it.
+   */
   async #addressOf({ function: by, hash, size: declared }: Found): Promise<AddressedBlob | null> {
     const addressed = await this.#blobs.addressOf({ function: by, hash });
     return declared === null || addressed?.size === declared ? addressed : null;

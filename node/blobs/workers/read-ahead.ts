@@ -10,13 +10,13 @@ export interface BlobAhead {
   readonly bytes: Uint8Array;
 }
 
-/** The size of the table of sent blobs, for all workers together. A slot takes 4 bytes. */
+/** The number of slots in the table of sent blobs, for all workers together. A slot takes 4 bytes. */
 const SENT_SLOTS = 2 ** 20;
 
 /**
  * Chooses the small blobs that a worker gets with the root of a tree: those that this member has not sent to it before.
- * A job that differs from earlier ones in a few files then needs one request instead of one for each level. A wrong guess
- * costs only bytes or a request, because the worker asks for what it lacks.
+ * A job that differs from earlier ones in a few files then needs one request instead of one for each level. A wrong
+ * guess costs only bytes or a request, because the worker asks for what it lacks.
  */
 export class ReadAhead {
   readonly #blobs: Pick<TreeBlobs, 'readMany'>;
@@ -33,7 +33,10 @@ export class ReadAhead {
     for (const blob of blobs) sent[slotOf(blob, salt)] = markOf(blob);
   }
 
-  /** Level by level, within `READ_AHEAD`. A folder that was sent is skipped with all below it. */
+  /**
+   * Chooses and reads blobs below the root, level by level and within `READ_AHEAD`. A folder that was sent before is
+   * skipped with everything below it.
+   */
   async below(worker: string, root: BlobName, rootBytes: Uint8Array): Promise<readonly BlobAhead[]> {
     const salt = crc32(worker);
     const chosen = new Set<string>();

@@ -13,16 +13,16 @@ import { areIntact } from '../bytes/blob-hash.ts';
 import type { ClusterStore } from '../cluster/cluster-store.ts';
 import { BATCH, combineReceipts, NO_RECEIPT, readDigestHeader, tooLargeForNode } from './transfer-format.ts';
 
-/**
- * A worker gets a receipt for each blob that it has stored, and a tree is accepted only with the receipts of all its
- * blobs. So the tree is complete, and names nothing of which the worker knows only the hash.
- */
+// A worker gets a receipt for each blob that it has stored, and a tree is accepted only with the receipts of all its
+// blobs. An accepted tree is therefore complete, and names nothing of which the worker knows only the hash.
 
-/** What each blob counts in addition to its size, so that the number of tiny ones is limited too. */
+/**
+ * The number of bytes that each blob counts in addition to its size, so that the number of tiny blobs is limited too.
+ */
 const BLOB_COST_BYTES = 128;
 const MACS_PER_TURN = 1024;
 
-/** As `WorkerBlobs.putForWorker`. */
+/** Stores a worker's blobs, and returns their receipt: see `WorkerBlobs.putForWorker`. */
 export async function putForWorker(
   source: Transferred,
   blobs: Pick<ClusterStore, 'put' | 'putMany'>,
@@ -46,7 +46,7 @@ export async function putForWorker(
       throw new Rejection('tooLarge', `a batch may have at most ${BATCH.blobs} blobs and ${BATCH.bytes} bytes`);
     }
     if (digest.size > BATCH.bytes) {
-      // It is the only blob of its request.
+      // A blob of this size is the only one of its request.
       confirm(digest, await blobs.put(digest, nextBytes(reader, digest.size), { ...options, size: digest.size }));
       break;
     }
@@ -61,7 +61,7 @@ export async function putForWorker(
   return { receipt, addedBytes, tree };
 }
 
-/** Like `checkTree`, and null unless the blobs are exactly the tree. */
+/** Checks a tree whose folders are all in this batch. Returns null unless the blobs are exactly that tree. */
 async function checkBatch(blobs: readonly HeldBlob[], tree: ClaimedTree): Promise<CheckedTree | null> {
   const contents = new Map(blobs.map(({ name, bytes }) => [formatName(name), bytes]));
   const readFolder = async (name: BlobName): Promise<Uint8Array> => {
@@ -77,7 +77,7 @@ async function checkBatch(blobs: readonly HeldBlob[], tree: ClaimedTree): Promis
   }
 }
 
-/** As `WorkerBlobs.checkTree`. */
+/** Verifies that the receipts cover a tree, and measures one of its folders: see `WorkerBlobs.checkTree`. */
 export async function checkTree(
   blobs: Pick<TreeBlobs, 'readFolder'>,
   { root, stored, receipt, key, path }: ClaimedTree,
@@ -107,13 +107,16 @@ export async function checkTree(
   }
   let folder: BlobName | undefined = root;
   for (const name of path) {
-    folder = (await folders.get(folder)).directories.find((one) => one.name === name)?.digest;
+    folder = (await folders.get(folder)).directories.find((child) => child.name === name)?.digest;
     if (folder === undefined) return null;
   }
   return { root: folder, bytes: (await measureTree(folder, folders)).bytes };
 }
 
-/** The receipt for one blob. @param digest as `formatDigest` returns it */
+/**
+ * Returns the receipt for one blob.
+ * @param digest in the form that `formatDigest` returns
+ */
 export function macOf(key: Uint8Array, digest: string): string {
   return createHmac('sha256', key).update(digest).digest('hex');
 }

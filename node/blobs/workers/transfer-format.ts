@@ -3,15 +3,16 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { DIGEST_FUNCTIONS, type Digest, FILE_FUNCTIONS } from '../../../src/content/cas/digest.ts';
 import type { ByteReader } from '../../platform/streams/byte-reader.ts';
 
-/** How blobs travel between a worker and a member (docs/internals/formats.md#files-of-workers). */
+// The format in which blobs travel between a worker and a member (docs/internals/formats.md#files-of-workers).
 
-/** The most blobs in one request, and the most bytes if it has several. */
+/** The maximum number of blobs in one request, and their maximum total size if there are several. */
 export const BATCH = { blobs: 1024, bytes: 1024 * 1024 } as const;
-/** The most that the answer for the root of a tree has, if it includes blobs below the root. */
+/** The limits of the answer for the root of a tree, if it includes blobs below the root. */
 export const READ_AHEAD = { blobs: 128, bytes: 128 * 1024 } as const;
 /**
- * The most entries of a tree whose files are located in the bucket, and the most bytes of that answer. The member keeps it
- * for `keptMs` and the worker for as long again, which together is less than the lifetime of its addresses.
+ * The maximum number of entries of a tree whose files are located in the bucket, and the maximum size of that answer.
+ * The member keeps the answer for `keptMs` and the worker for as long again, which together is less than the lifetime
+ * of its addresses.
  */
 export const LOCATED = { entries: 100_000, bytes: 32 * 1024 * 1024, keptMs: 0.4 * LIMITS.bucketAddressMs } as const;
 export const SIZE_BYTES = 8;
@@ -25,7 +26,7 @@ export function sizeHeader(size: number): Uint8Array<ArrayBuffer> {
   return header;
 }
 
-/** Each blob after its size, in a buffer of its own. */
+/** Returns a new buffer in which each blob is preceded by its size. */
 export function withSizes(blobs: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const all = Buffer.allocUnsafeSlow(blobs.reduce((sum, { length }) => sum + SIZE_BYTES + length, 0));
   let at = 0;
@@ -41,7 +42,10 @@ export function digestHeader({ function: by, hash, size }: Digest): Uint8Array {
   return Buffer.concat([Buffer.of(DIGEST_FUNCTIONS[by].code), Buffer.from(hash, 'hex'), sizeHeader(size)]);
 }
 
-/** Null at the end of the stream. @throws Rejection `invalidRequest` */
+/**
+ * Reads the next digest, or returns null at the end of the stream.
+ * @throws Rejection `invalidRequest`
+ */
 export async function readDigestHeader(reader: ByteReader): Promise<Digest | null> {
   const code = await reader.readExactly(1);
   if (code === null) return null;
@@ -55,7 +59,7 @@ export function tooLargeForNode(): Rejection {
   return new Rejection('tooLarge', 'they are larger than the space for the blobs of a member (--blob-space)');
 }
 
-/** The order in which receipts are combined does not matter, and one that occurs twice cancels out. */
+/** Combines two receipts by XOR. The order does not matter, and a receipt that occurs twice cancels out. */
 export function combineReceipts(one: string, other: string): string {
   return (BigInt(`0x${one}`) ^ BigInt(`0x${other}`)).toString(16).padStart(RECEIPT_DIGITS, '0');
 }

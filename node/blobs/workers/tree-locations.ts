@@ -9,7 +9,7 @@ import { inBatches } from '../bytes/blob-batch.ts';
 import { LOCATED } from './transfer-format.ts';
 
 export interface TreeLocationsDependencies extends Pick<TreeBlobs, 'readFolder' | 'prefetchFolders'> {
-  /** Null if the cluster has no bucket. */
+  /** Returns the cluster's bucket, or null if it has none. */
   bucket(): { locate(files: readonly Digest[]): Promise<LocatedFiles> } | null;
 }
 
@@ -32,7 +32,7 @@ export class TreeLocations {
     this.#dependencies = dependencies;
   }
 
-  /** As `WorkerBlobs.locateTree`. */
+  /** Returns where the bucket has the files of a tree: see `WorkerBlobs.locateTree`. */
   async locate(root: BlobName): Promise<Uint8Array> {
     const bucket = this.#dependencies.bucket();
     if (bucket === null) return encode(NO_BUCKET);
@@ -45,7 +45,7 @@ export class TreeLocations {
     return this.#answers.get(key) ?? (await this.#locating.run(key, compute));
   }
 
-  /** Each file that is not empty, once. There are none if the tree has too many entries. */
+  /** Returns each file that is not empty once, or no files if the tree has too many entries. */
   async #filesOf(root: BlobName): Promise<readonly Digest[]> {
     const found = new Map<string, Digest>();
     const seen = new Set<string>();
