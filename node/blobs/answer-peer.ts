@@ -43,8 +43,8 @@ export interface PeerAnswersDependencies {
 }
 
 /**
- * Answers blob requests of other members from this node's own disk only, or from another registry, so that requests cannot
- * travel in circles.
+ * Answers the blob requests of other members. An answer comes only from this node's own disk or from another registry,
+ * so that requests cannot travel in circles.
  */
 export class PeerAnswers {
   readonly #dependencies: PeerAnswersDependencies;
@@ -60,12 +60,15 @@ export class PeerAnswers {
     this.#limits = limits;
   }
 
-  /** Copies accepted from other members since the start. */
+  /** The number of copies that this node has accepted from other members since it started. */
   get accepted(): number {
     return this.#accepted;
   }
 
-  /** @throws Rejection `notFound`, `invalidRequest`, `wrongVersion`, `hashMismatch`; Fault as `LocalStore` */
+  /**
+   * Answers a request whose response is a stream.
+   * @throws Rejection `notFound`, `invalidRequest`, `wrongVersion`, `hashMismatch`; Fault as `LocalStore`
+   */
   async *answer(from: NodeId, body: Uint8Array): AsyncGenerator<Uint8Array, void> {
     const request = BULK.decode(body);
     switch (request.kind) {
@@ -77,14 +80,14 @@ export class PeerAnswers {
         return;
       }
       case 'have':
-        yield await this.#have(request);
+        yield await this.#reportHoldings(request);
         return;
       case 'take':
-        yield* this.#take(from, request);
+        yield* this.#pullCopy(from, request);
         return;
       case 'mirror': {
         const { repository, content: kind, name, project } = request;
-        yield* this.#progressOf(this.#dependencies.mirror.fetchForMember({ repository, kind, name }, project));
+        yield* this.#reportProgress(this.#dependencies.mirror.fetchForMember({ repository, kind, name }, project));
         yield COPY_PROGRESS.encode({ state: 'durable' });
         return;
       }
@@ -100,7 +103,10 @@ export class PeerAnswers {
     }
   }
 
-  /** @throws as `answer` */
+  /**
+   * Answers a request whose response is a single message.
+   * @throws as `answer`
+   */
   async answerShort(body: Uint8Array): Promise<Uint8Array> {
     const request = SHORT.decode(body);
     switch (request.kind) {
@@ -108,16 +114,16 @@ export class PeerAnswers {
         return SHORT.encodeAnswer('read', await this.#readShort(request.name, request));
       case 'readMany':
         return SHORT.encodeAnswer('readMany', {
-          blobs: await this.#local.readMany(request.names.map((name, at) => sized(name, request.sizes[at]))),
+          blobs: await this.#local.readMany(request.names.map((name, at) => withSize(name, request.sizes[at]))),
         });
       case 'give':
-        await this.#accept(() => this.#keep(request));
+        await this.#accept(() => this.#storeSent(request));
         return NOTHING;
       case 'giveMany':
-        await this.#accept(() => this.#keepMany(request));
+        await this.#accept(() => this.#storeSentBatch(request));
         return NOTHING;
       case 'have':
-        return await this.#have(request);
+        return await this.#reportHoldings(request);
       case 'append':
         return SHORT.encodeAnswer('append', { upload: await this.#dependencies.partUploads.append(request) });
       case 'readResult':
@@ -134,7 +140,10 @@ export class PeerAnswers {
     }
   }
 
-  /** A hand-over that begins while a copy is being stored may miss it, so that copy is refused too. */
+  /**
+   * Stores a copy, unless this member is leaving the cluster. A hand-over that begins while the copy is being stored
+   * may miss it, so the copy is refused in that case too.
+   */
   async #accept(store: () => Promise<void>): Promise<void> {
     const { holders } = this.#dependencies;
     const isRefused = holders.selfLeaves;
@@ -142,7 +151,7 @@ export class PeerAnswers {
     if (isRefused || holders.selfLeaves) throw new Rejection('memberRemoved', 'the member is leaving the cluster');
   }
 
-  async #keep({
+  async #storeSent({
     name,
     bytes,
     keepUntil,
@@ -158,7 +167,7 @@ export class PeerAnswers {
     if (!existed) this.#accepted += 1;
   }
 
-  async #keepMany({ names, bytes, ...options }: Extract<ShortRequest, { kind: 'giveMany' }>): Promise<void> {
+  async #storeSentBatch({ names, bytes, ...options }: Extract<ShortRequest, { kind: 'giveMany' }>): Promise<void> {
     if (bytes.length !== names.length || bytes.some(({ length }) => length > this.#limits.shortBytes)) {
       throw new Rejection('invalidRequest', 'a batch of a member is malformed');
     }
@@ -178,7 +187,7 @@ export class PeerAnswers {
     return { size, bytes: await concat(stream) };
   }
 
-  async #have(request: Extract<BulkRequest, { kind: 'have' }>): Promise<Uint8Array> {
+  async #reportHoldings(request: Extract<BulkRequest, { kind: 'have' }>): Promise<Uint8Array> {
     const { holders, count } = this.#dependencies;
     const found = await this.#holdings(request);
     const leaving = holders.selfLeaves;
@@ -188,7 +197,7 @@ export class PeerAnswers {
     // A member that asks without sizes removes its own copy if this node has one.
     const isHidden = leaving && request.sizes === undefined;
     const holdings = Uint8Array.from(found, (holding) => HOLDINGS.indexOf(isHidden ? 'none' : holding));
-    // Looking at the disk costs a system call, which only an eviction needs.
+    // Checking the free space costs a system call, and only an eviction needs the result.
     const nearlyFull = request.sizes === undefined && !leaving && this.#local.space.isNearlyFull;
     const unlocated = request.view === undefined ? [] : holders.unlocated();
     const hasBucket = request.view !== undefined && this.#dependencies.bucket() !== null;
@@ -205,7 +214,7 @@ export class PeerAnswers {
     const absent: Holding = this.#local.space.isFull ? 'full' : 'none';
     if (wanted !== undefined) {
       const sizes = await this.#local.useAll(names, acknowledge);
-      return names.map((name, at) => (isWanted(sized(name, wanted[at]), sizes[at] ?? null) ? 'here' : absent));
+      return names.map((name, at) => (isWanted(withSize(name, wanted[at]), sizes[at] ?? null) ? 'here' : absent));
     }
     if (keepMs === 0) return (await this.#local.sizes(names)).map((size) => (size === null ? absent : 'here'));
     const kept: Holding[] = [];
@@ -216,22 +225,25 @@ export class PeerAnswers {
     return kept;
   }
 
-  async *#take(from: NodeId, request: Extract<BulkRequest, { kind: 'take' }>): AsyncGenerator<Uint8Array, void> {
+  async *#pullCopy(from: NodeId, request: Extract<BulkRequest, { kind: 'take' }>): AsyncGenerator<Uint8Array, void> {
     const { name, size, keepUntil = null, project } = request;
     const fetch = () => this.#fetch(from, name, { size, keepUntil, project });
-    yield* this.#progressOf(this.#accept(() => this.#fetches.run(formatName(name), fetch)));
+    yield* this.#reportProgress(this.#accept(() => this.#fetches.run(formatName(name), fetch)));
     if (!(await this.#local.use(name, keepUntil, project)))
       throw new Fault('diskFull', `the blob ${formatName(name)} was evicted before its copy was confirmed`);
     yield COPY_PROGRESS.encode({ state: 'durable' });
   }
 
-  /** Reports that the work continues, until it is done. */
-  async *#progressOf(work: Promise<void>): AsyncGenerator<Uint8Array, void> {
+  /** Yields a progress message at intervals until the work is done. */
+  async *#reportProgress(work: Promise<void>): AsyncGenerator<Uint8Array, void> {
     while ((await withTimeout(work, this.#limits.progressMs)) === TIMED_OUT)
       yield COPY_PROGRESS.encode({ state: 'underWay' });
   }
 
-  /** The answer that a copy is durable must be true, so a damaged one is set aside and fetched again. */
+  /**
+   * Verifies the local copy before it is confirmed as durable. Reading a damaged copy sets it aside, so that it can be
+   * fetched again.
+   */
   async #isIntact(name: BlobName): Promise<boolean> {
     const found = await this.#local.openIfHere(name, WHOLE);
     if (found === null) return false;
@@ -254,6 +266,6 @@ export class PeerAnswers {
 
 type SizedPut = PutOptions & { readonly size: number };
 
-function sized(name: BlobName, size: number | null | undefined): WantedBlob {
+function withSize(name: BlobName, size: number | null | undefined): WantedBlob {
   return typeof size === 'number' ? { ...name, size } : name;
 }

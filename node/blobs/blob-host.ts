@@ -92,11 +92,14 @@ export interface BlobHostOptions {
 }
 
 /**
- * The blob store of a node: it connects the parts, and has a method for each request. It lives in the blob thread, where
- * the gRPC layers call it directly. The main thread calls it through `BlobClient`.
+ * The blob store of a node: it connects the parts, and has a method for each request. It lives in the blob thread,
+ * where the gRPC layers call it directly. The main thread calls it through `BlobClient`.
  */
 export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirror, WorkerBlobs {
-  /** Folders of trees: the jobs of a graph share most of them, and the outputs of one job are soon read by the next. */
+  /**
+   * The cache of folders. The jobs of a graph share most of their folders, and the outputs of one job are soon read by
+   * the next.
+   */
   readonly folders: FolderCache;
   readonly uploads: Uploads;
   readonly resultBlobs: ResultBlobs;
@@ -134,7 +137,11 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   #releaseNames: ReleaseNames = async () => false;
   #bucketLog: BucketLog | null = null;
 
-  /** @param network replaced in tests. @throws Fault `diskFull`, `diskFailed` */
+  /**
+   * Opens the store in `options.folder`, and starts its background work.
+   * @param network starts the bulk network; tests replace it
+   * @throws Fault `diskFull`, `diskFailed`
+   */
   static async open(options: BlobHostOptions, logger: Logger, network: StartNetwork = startNetwork): Promise<BlobHost> {
     const limits = { ...BLOB_LIMITS, ...options.limits };
     const local = await openLocalStore(options.folder, { capacityBytes: options.capacityBytes, limits });
@@ -203,7 +210,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     this.#running = Promise.all([this.#checked.then(() => this.#scrubber.run()), repair.run()]);
   }
 
-  /** The action cache, opened on first use. */
+  /** Returns the action cache, which is opened on first use. */
   async results(): Promise<Results> {
     const table = await this.#openResults();
     const { peers, holders, durability } = this.#replication;
@@ -238,7 +245,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     return await this.#replication.partUploads.put(part, source);
   }
 
-  /** As `ClusterStore.putMany`. */
+  /** Stores a batch of small blobs: see `ClusterStore.putMany`. */
   async putMany(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
     return await this.#cluster.putMany(blobs, options);
   }
@@ -247,7 +254,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     return await this.#cluster.read(name, range);
   }
 
-  /** As `TreeBlobs.readMany`. */
+  /** Returns the verified bytes of a batch of small blobs: see `TreeBlobs.readMany`. */
   async readMany(digests: readonly Digest[]): Promise<readonly Uint8Array[]> {
     return await this.#small.read(digests);
   }
@@ -256,7 +263,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     return await this.#cluster.stat(name);
   }
 
-  /** The result contains the given objects, not copies. */
+  /** Returns the blobs that no member has. The result contains the given objects, not copies of them. */
   async missing(names: readonly WantedBlob[], acknowledge: Acknowledge = 'durable'): Promise<readonly WantedBlob[]> {
     return await this.#cluster.missing(names, acknowledge);
   }
@@ -361,18 +368,23 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     this.#needed.change(change);
   }
 
-  /** Lets evictions delete names. If that fails or takes long, other content gives way instead. */
+  /**
+   * Sets the function through which evictions delete names. If it fails or is slow, other content gives way instead.
+   */
   releaseNamesWith(release: ReleaseNames): void {
     const clock = (): number => performance.now();
     this.#releaseNames = boundedRelease({ release, logger: this.#logger, clock }, this.#limits);
   }
 
-  /** Must be called before `setBucket`. */
+  /** Connects the store to the replicated state of the bucket. This must precede `setBucket`. */
   useBucketLog(log: BucketLog): void {
     this.#bucketLog = log;
   }
 
-  /** From the first call on, the disk is a cache and a write buffer of the bucket. @param connect replaced in tests */
+  /**
+   * Sets or updates the cluster's bucket. From the first call on, the disk is a cache and a write buffer of the bucket.
+   * @param connect creates the client of the bucket; tests replace it
+   */
   async setBucket(settings: BucketSettings, connect = connectToS3): Promise<void> {
     const log = this.#bucketLog;
     assert(log !== null, 'the blob thread can reach the replicated state');
@@ -389,17 +401,19 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     if (settings.spaceBytes !== spaceBefore) this.#needed.budgetsChanged();
   }
 
-  /** Null unless the cluster has a bucket. */
+  /** Returns this member's view of the bucket, or null if the cluster has none. */
   async bucketStatus(): Promise<BucketStatus | null> {
     return this.#replication.bucket?.status() ?? null;
   }
 
-  /** Like `usage`, for the blobs in the bucket. Null also if the cluster has none. */
+  /** Returns what the blobs in the bucket are used for, or null if that is unknown or the cluster has no bucket. */
   async bucketUsage(): Promise<SpaceUsage | null> {
     return (await this.#replication.bucket?.usage()) ?? null;
   }
 
-  /** What the blobs of this node are used for. Null while that is unknown, as shortly after the start. */
+  /**
+   * Returns what the blobs of this node are used for, or null while that is unknown, such as shortly after the start.
+   */
   async usage(): Promise<SpaceUsage | null> {
     return await this.#local.eviction.usage();
   }
@@ -410,14 +424,17 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     await this.put(name, stream, { ...options, size });
   }
 
-  /** What the top-level project of this project keeps from eviction, by the reports of `need`. */
+  /**
+   * Measures the content that this project's top-level project keeps from eviction, according to the calls of `need`.
+   */
   async measure(project: string, precision: Precision): Promise<NeededSize> {
     return await this.#needed.measure(project, precision);
   }
 
   /**
-   * What all projects keep from eviction. The part of this node is an estimate, which does not read the index: blobs are
-   * spread evenly, and those that several projects need count for each. Null while the needed blobs are unknown.
+   * Measures the content that all projects keep from eviction, or returns null while the needed blobs are unknown. This
+   * node's part is estimated without reading the index: blobs are assumed to be spread evenly, and a blob that several
+   * projects need counts once for each.
    */
   async measureAll(precision: Precision): Promise<KeptContent | null> {
     const kept = await this.#needed.measureAll(precision);
@@ -428,7 +445,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     return { ...kept, store: { used: Math.ceil(total / this.#membersPerCopy()), max: this.#local.capacityBytes } };
   }
 
-  /** Among how many members one copy of all blobs is spread. */
+  /** Returns the number of members among which one copy of all blobs is spread. */
   #membersPerCopy(): number {
     return Math.max(1, (this.#holders.members.length + 1) / this.#options.copies);
   }
@@ -447,7 +464,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     }
   }
 
-  /** @param level of the cluster, once the data folder is prepared for it */
+  /** Enables the formats and features of a cluster level. The data folder must already be prepared for that level. */
   async setLevel(level: number): Promise<void> {
     this.#hasChecksums = levelHas(level, 'valueChecksums');
     if (!levelHas(level, 'packs')) return;
@@ -469,8 +486,8 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   }
 
   /**
-   * Whether a member answers a request for blobs, knows no holder that this node does not, and has the address at
-   * which it fetches the copies of large blobs from this node.
+   * Returns whether a member answers requests for blobs, knows no holder that this node does not know, and has the
+   * address from which it fetches copies of this node's large blobs.
    * @throws Fault `peerUnreachable`, `timedOut`
    */
   async reaches(id: NodeId): Promise<boolean> {
@@ -481,7 +498,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
 
   /** Copies blobs, for a limited time, to the members that should hold them once this node has left. */
   async handOver(): Promise<HandOver> {
-    // Until then, the index may lack blobs.
+    // The index may lack blobs until the folder check has finished.
     await this.#checked;
     return { left: await this.#replication.handOver() };
   }
@@ -509,10 +526,12 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     this.#scrubber.stop();
     this.#replication.stop();
     // The network is closed first, so that nothing below waits for an answer from another member.
+    // A network that failed to start has nothing to close.
     await (await this.#network?.catch(() => null))?.close();
     await Promise.all([this.#running, this.#replication.bucket?.close()]);
     await this.resultBlobs.close();
     await this.uploads.close();
+    // A table that failed to open has nothing to close.
     await (await this.#results?.catch(() => null))?.close();
     await this.#local.close();
   }
@@ -533,7 +552,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     };
   }
 
-  /** While a holder is unreachable, a missing folder's contents are unknown. */
+  /** Reads a folder of a needed tree. While a holder is unreachable, a missing folder's contents are unknown. */
   async #readNeeded(name: BlobName): Promise<Uint8Array> {
     // Submissions wait for this read, and a bucket that hangs would delay each of them.
     if (this.#replication.bucket?.isUnreadable === true && (await this.#cluster.unreadable([name])).length > 0)
@@ -572,7 +591,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     yield* (await this.#listen()).open(to, body, signal, stallMs);
   }
 
-  /** A single node needs no network, and libp2p takes half a second to load. */
+  /** Starts the bulk network on first use, because a single node needs none and libp2p takes half a second to load. */
   async #listen(): Promise<BlobNetwork> {
     const { answers } = this.#replication;
     const handlers: BulkHandlers = {
@@ -591,7 +610,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   }
 }
 
-/** A cluster without a bucket does not load the client for S3. */
+/** Imports the S3 client on demand, so that a cluster without a bucket does not load it. */
 async function connectToS3(access: Pick<BucketSettings, 'address' | 'env'>): Promise<Target> {
   return await (await import('./bucket/connect-bucket.ts')).connectBucket(access);
 }

@@ -19,22 +19,32 @@ export interface BlobThreadData extends BlobHostOptions {
 export interface BlobThreadCalls {
   readonly host: BlobHost;
   readonly results: ResultStore;
-  /** Resolves once the store is open. @throws as `BlobHost.open` */
+  /**
+   * Resolves once the store is open.
+   * @throws as `BlobHost.open`
+   */
   ready(): Promise<void>;
-  /** As `StagedNeeds.add`. */
+  /** Receives a part of a long list of needs: see `StagedNeeds.add`. */
   stageNeeds(from: number, needs: readonly Need[]): void;
-  /** As `BlobHost.need`, for several changes. */
+  /** Passes each change to `BlobHost.need`. */
   needAll(changes: readonly SentChange[]): void;
-  /** As `BlobHost.missing`, with a list for each field. @returns the positions of the missing blobs */
+  /**
+   * Calls `BlobHost.missing` with the blobs that these parallel lists describe, and returns the positions of the
+   * missing ones.
+   */
   missingAt(functions: DigestFunction[], hashes: string[], sizes: (number | null)[]): Promise<readonly number[]>;
-  /** @param core the port on which the main thread answers the calls of the gRPC server @throws as `listenError` */
+  /**
+   * Starts the gRPC server.
+   * @param core the port on which the main thread answers the calls of the gRPC server
+   * @throws as `listenError`
+   */
   serveGrpc(options: GrpcEdgeOptions, core: MessagePort): Promise<{ readonly port: number }>;
   close(): Promise<void>;
 }
 
 /** What the main thread serves to the blob thread. */
 export interface MainThreadCalls {
-  /** @param line as JSON */
+  /** Writes a line of JSON to the node's log. */
   log(line: string): void;
   readonly releaseNames: ReleaseNames;
   readonly bucketLog: BucketLog;
@@ -67,7 +77,10 @@ export type StartGrpc = (
   options: GrpcEdgeOptions,
 ) => Promise<GrpcServer>;
 
-/** The thread in which the bytes of blobs are read, hashed, written and sent, so that consensus never waits for them. */
+/**
+ * Runs the thread in which the bytes of blobs are read, hashed, written and sent, so that consensus never waits for
+ * them.
+ */
 export function runBlobThread(startGrpc: StartGrpc): void {
   const data = workerData as BlobThreadData;
   const main = connectToParent<MainThreadCalls>();
@@ -91,7 +104,8 @@ export function runBlobThread(startGrpc: StartGrpc): void {
       },
       async missingAt(functions, hashes, sizes) {
         const names = functions.map((by, at): WantedBlob => {
-          const [hash = '', size = null] = [hashes[at], sizes[at]];
+          const hash = hashes[at] ?? '';
+          const size = sizes[at] ?? null;
           return size === null ? { function: by, hash } : { function: by, hash, size };
         });
         const missing = new Set(await host.missing(names));

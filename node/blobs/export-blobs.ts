@@ -7,8 +7,9 @@ import { inBatches } from './bytes/blob-batch.ts';
 import { BLOB_LIMITS } from './bytes/limits.ts';
 
 /**
- * How blobs travel to a backup. Each has a header: the position of its kind in this list u8 · a length u64 BE.
- * That many bytes follow: those of the blob, none, or the reason why it is unavailable.
+ * The kinds of records in which blobs are sent to a backup. Each record has a header: the position of its kind in this
+ * list (u8) and a length (u64 BE). That many bytes follow: those of the blob, none, or the reason why it is
+ * unavailable.
  */
 const KINDS = ['blob', 'missing', 'unavailable'] as const;
 const HEADER_BYTES = 9;
@@ -21,7 +22,7 @@ export function exportHeader(kind: Kind, length: number): Uint8Array {
   return header;
 }
 
-/** Null if the stream ends or has something else. */
+/** Reads the next header, or returns null if the stream ends or the header is not valid. */
 export async function readExportHeader(reader: ByteReader): Promise<{ kind: Kind; length: number } | null> {
   const header = await reader.readExactly(HEADER_BYTES);
   const kind = header === null ? undefined : KINDS[header.readUInt8(0)];
@@ -29,11 +30,11 @@ export async function readExportHeader(reader: ByteReader): Promise<{ kind: Kind
 }
 
 export interface ExportedStore {
-  /** As `BlobStore.stat`. */
+  /** Returns the size of a blob: see `BlobStore.stat`. */
   readonly stat: (name: BlobName) => Promise<{ readonly size: number } | null>;
-  /** Null for the blobs that were not found at once. */
+  /** Reads a batch of small blobs. The result is null for each blob that was not found at once. */
   readonly readSmall: (digests: readonly Digest[]) => Promise<readonly (Uint8Array | null)[]>;
-  /** As `BlobStore.open`, without remembering that a blob was missing. */
+  /** Opens a blob as `BlobStore.open` does, without remembering that a blob was missing. */
   readonly open: (name: BlobName) => Promise<Blob>;
   /** @throws Fault `blobUnavailable` if a blob that was not found may be on an unreachable member */
   readonly expectAllAsked: () => void;
@@ -41,7 +42,7 @@ export interface ExportedStore {
 
 const STATS_AT_ONCE = 16;
 
-/** The blobs in their order, each after its header. Small ones are read in batches. */
+/** Streams the blobs in their order, each preceded by its header. Small ones are read in batches. */
 export async function* exportBlobs(
   store: ExportedStore,
   wanted: readonly WantedBlob[],

@@ -22,7 +22,7 @@ export interface LogArchives {
 }
 
 export interface LogTerms {
-  /** The project that the archive is charged to. Absent: its logs are of several projects. */
+  /** The project that the archive is charged to. Absent if its logs belong to several projects. */
   readonly project?: string;
   /** How long the archive is kept. */
   readonly retentionMs: number;
@@ -31,11 +31,11 @@ export interface LogTerms {
 export interface LogArchive {
   /** The blob as `sha256:…`; null when none of the attempts has output on this node. */
   readonly blob: string | null;
-  /** In the order in which they are stored in the blob. */
+  /** The archived logs, in the order in which they are stored in the blob. */
   readonly logs: readonly ArchivedLog[];
-  /** Not archived yet; request them again. */
+  /** The attempts whose logs are not archived yet. The caller must request them again. */
   readonly left: readonly AttemptKey[];
-  /** Too large to share an archive; request each of them alone. */
+  /** The attempts whose logs are too large to share an archive. The caller must request each of them alone. */
   readonly large: readonly AttemptKey[];
 }
 
@@ -47,7 +47,7 @@ export const STORE_LOGS_LIMITS = {
   archiveBytes: 4 * 1024 * KIB,
   /** Outputs up to this size are read once. Larger ones are read twice: for the hash and for the put. */
   heldBytes: 16 * KIB,
-  /** Logs that are archived before the thread yields to other work. */
+  /** The number of logs that are archived before the thread yields to other work. */
   logsPerTurn: 64,
 } as const;
 
@@ -64,8 +64,8 @@ interface FoundLog {
 const CHUNK_BYTES = 256 * 1024;
 
 /**
- * See `LogArchives`. Reads synchronously, which blocks this thread for a moment but keeps the thread pool free for syncs
- * of the consensus log.
+ * Implements `LogArchives.storeLogs`. The files are read synchronously, which blocks this thread for a moment but keeps
+ * the thread pool free for syncs of the consensus log.
  */
 export async function storeLogs(folder: string, attempts: readonly AttemptKey[], put: PutArchive): Promise<LogArchive> {
   const { archiveBytes, logsPerTurn } = STORE_LOGS_LIMITS;
@@ -97,7 +97,10 @@ export async function storeLogs(folder: string, attempts: readonly AttemptKey[],
   return { blob: formatName(digest), logs, left, large };
 }
 
-/** The archive of one log that is small enough to be read at once; null if it is missing or larger than `maxBytes`. */
+/**
+ * Returns the archive of one log that is small enough to be read at once, or null if it is missing or larger than
+ * `maxBytes`.
+ */
 export function readShortLog(
   folder: string,
   key: AttemptKey,
@@ -109,7 +112,7 @@ export function readShortLog(
   return archive.length > maxBytes ? null : { ...found.sizes, archive };
 }
 
-/** Null when this node has no output of the attempt. */
+/** Returns the log of an attempt, or null if this node has no output of it. */
 function findLog(layout: AttemptLayout): FoundLog | null {
   const stdout = measureOutput(layout, 'stdout');
   const stderr = measureOutput(layout, 'stderr');
@@ -129,8 +132,8 @@ function measureOutput(layout: AttemptLayout, stream: OutputExtent['stream']): O
 }
 
 /**
- * The times at which the output was written. They are stored because the files, and their modification times, will be
- * removed.
+ * Formats the times at which the output was written. They are archived because the files, and with them their
+ * modification times, will be removed.
  */
 function formatTimes(extents: readonly OutputExtent[], layout: AttemptLayout): string {
   let text = '';

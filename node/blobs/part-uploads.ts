@@ -23,15 +23,18 @@ export interface PartUploadsDependencies {
 }
 
 /**
- * Uploads whose parts may arrive at any member. The member that has begun one keeps its bytes, and the others pass them
- * on. An upload is locked only while received bytes are written, so a request that was cut without notice does not
- * block its repetition.
+ * Uploads whose parts may arrive at any member. The member that has begun an upload stores its bytes, and the other
+ * members forward parts to it. An upload is locked only while received bytes are written, so a request that was cut off
+ * without notice does not block its retry.
  */
 export class PartUploads {
   readonly #dependencies: PartUploadsDependencies;
   readonly #limits: BlobLimits;
   readonly #lock = new KeyedLock((id: string) => id);
-  /** Making the copies may take longer than a connection lasts, and the answer may be lost. */
+  /**
+   * The completions of uploads by id. They are remembered because making the copies may take longer than a connection
+   * lasts, and the answer may be lost.
+   */
   readonly #finishing: ReturnType<typeof createLru<string, Promise<unknown>>>;
 
   constructor(dependencies: PartUploadsDependencies, limits: BlobLimits) {
@@ -40,7 +43,7 @@ export class PartUploads {
     this.#finishing = createLru(limits.uploads);
   }
 
-  /** As `BlobStore.putPart`. */
+  /** Adds a part to an upload: see `BlobStore.putPart`. */
   async put(part: BlobPart, source: AsyncIterable<Uint8Array>): Promise<PartResult> {
     const { self, peers, holders } = this.#dependencies;
     const { upload = '', digest, keepUntil, project } = part;
@@ -56,7 +59,7 @@ export class PartUploads {
     return appended === null ? await this.#begin(part) : { upload, ...appended };
   }
 
-  /** Adds to an upload on this node. After a failure it has ended, so that the next can begin on another member. */
+  /** Appends to an upload on this node. A failure ends the upload, so that the next one can begin on another member. */
   async append(append: Append): Promise<Appended> {
     const { id } = append;
     try {
@@ -66,6 +69,7 @@ export class PartUploads {
       return { offset, stored };
     } catch (error) {
       this.#finishing.delete(id);
+      // The failure may already have ended the upload, and one that cannot be dropped expires.
       await this.#dependencies.uploads.drop(id).catch(() => {});
       if (error instanceof Rejection && error.code === 'notFound') return null;
       throw error;
@@ -85,7 +89,7 @@ export class PartUploads {
     return { upload, offset: 0, stored: false };
   }
 
-  /** @returns the bytes that the upload has afterwards */
+  /** Writes those bytes that the upload lacks, and returns its size afterwards. */
   async #write({ id, name, size, offset, bytes, keepUntil, project }: Append): Promise<number> {
     const { uploads } = this.#dependencies;
     if (this.#finishing.has(id)) return size;
@@ -102,7 +106,10 @@ export class PartUploads {
   }
 }
 
-/** Another owner or digest leads to another upload, so `stored` proves that this owner has sent all bytes. */
+/**
+ * Returns the local id of an upload. Another owner or digest yields another id, so `stored` proves that this owner has
+ * sent all bytes.
+ */
 function idOf(upload: string, { owner, digest }: BlobPart): string {
   return hash('sha256', JSON.stringify([upload, owner, formatDigest(digest)]));
 }

@@ -7,7 +7,7 @@ import type { HeldBlob } from './api/blob-store.ts';
 import { digester } from './bytes/blob-hash.ts';
 import { BLOB_LIMITS } from './bytes/limits.ts';
 
-/** Batches of one request that are stored at a time, and so held in memory. */
+/** The number of batches of one request that are stored concurrently, and therefore held in memory. */
 const BATCHES_AT_ONCE = 2;
 
 /**

@@ -87,12 +87,15 @@ export class Replication {
     );
   }
 
-  /** Null unless the cluster has a bucket. */
+  /** The cluster's bucket, or null if it has none. */
   get bucket(): Bucket | null {
     return this.#bucket;
   }
 
-  /** @param services called for the first settings */
+  /**
+   * Creates the bucket on the first call, and updates its settings.
+   * @param services is called only when the bucket is created
+   */
   setBucket(settings: BucketSettings, services: () => BucketServices): void {
     if (this.#isStopped) return;
     if (this.#bucket === null) {
@@ -108,7 +111,10 @@ export class Replication {
     this.#bucket.update(settings);
   }
 
-  /** To be awaited before the first request: a node that has handed over may be removed although it has restarted. */
+  /**
+   * Resumes leaving after a restart, because a node that has handed over may still be removed. Await this before the
+   * first request.
+   */
   async resumeLeaving(): Promise<void> {
     const { local, now } = this.#dependencies;
     const until = Number(await local.index.note(LEAVES_UNTIL));
@@ -122,7 +128,10 @@ export class Replication {
     this.#membersChanged();
   }
 
-  /** Stops accepting copies, and hands over for a limited time. @returns as `Repair.handOver` */
+  /**
+   * Stops accepting copies, and hands over for a limited time. Returns the number of blobs that are not where they
+   * should be.
+   */
   async handOver(): Promise<number> {
     const { local, clock, now } = this.#dependencies;
     const { leavingMs, handOverMs } = this.#limits;
@@ -137,7 +146,9 @@ export class Replication {
     this.repair.stop();
   }
 
-  /** If this node stays after all, the others can promise more copies again. */
+  /**
+   * Makes this node count as leaving for a time. If it stays after all, the others can then promise more copies again.
+   */
   #leaveFor(ms: number): void {
     this.holders.leaveFor(ms);
     setTimeout(() => this.#membersChanged(), ms + this.#limits.reportEveryMs).unref();
@@ -154,12 +165,13 @@ export class Replication {
     for (const id of this.holders.unsettled()) if (!this.#followed.has(id)) void this.#follow(id);
   }
 
-  /** Asks a member for its report until it stays, and its blobs have the required copies. */
+  /** Polls a member for its report until the member is not leaving and its blobs have the required copies. */
   async #follow(id: NodeId): Promise<void> {
     const isWanted = (): boolean => !this.#isStopped && this.holders.unsettled().includes(id);
     this.#followed.add(id);
     while (isWanted()) {
       const view = this.holders.view();
+      // A member that fails to answer is asked again after the pause.
       const report = await this.peers.report(id, view, []).catch(() => null);
       if (!this.holders.hasView(view)) continue;
       if (report !== null) this.#setReport(id, report);

@@ -24,10 +24,10 @@ interface BeginOptions extends Pick<ReserveOptions, 'keepUntil'> {
 }
 
 interface Upload {
-  /** Whose share of the uploads it uses. */
+  /** The project whose share of the uploads this upload uses. */
   readonly project: string;
   readonly path: string;
-  /** Of all bytes so far. */
+  /** The hash of all bytes so far. */
   readonly hash: BlobHash;
   readonly space: Reservation;
   /** Removes the upload when it was not used for a while. */
@@ -37,12 +37,15 @@ interface Upload {
   inUse: Promise<void> | null;
 }
 
-/** Most clients that name no hash before they have sent everything use it. For others the bytes are read again. */
+/**
+ * The function that hashes uploads as they arrive. Most clients that name the hash only at the end use it. For other
+ * functions, the bytes are read again.
+ */
 const HASH_FUNCTION = 'sha256';
 
 /**
- * Implements `BlobUploads`. The files of uploads are in the folder `incoming`, which every version empties when it starts,
- * and their bytes count as space of blobs.
+ * Implements `BlobUploads`. The files of uploads are in the folder `incoming`, which every version empties when it
+ * starts, and their bytes count as space of blobs.
  */
 export class Uploads {
   readonly #local: UploadsDependencies['local'];
@@ -80,7 +83,8 @@ export class Uploads {
       try {
         for await (const bytes of source) await this.#write(id, upload, synced, bytes);
       } finally {
-        // Also when the source failed, so that the client can continue here and `finish` has nothing to sync.
+        // The file is synced even if the source failed, so that the client can continue here and `finish` has nothing
+        // to sync.
         await this.#dropOnFailure(id, () => syncAndClose(synced));
         upload.space.shrinkTo(upload.size);
       }
@@ -95,7 +99,7 @@ export class Uploads {
     return upload.size;
   }
 
-  /** @param options by default, the blob is charged to the project that began the upload */
+  /** Turns the upload into a blob. By default, the blob is charged to the project that began the upload. */
   async finish(
     id: string,
     name: BlobName,
@@ -120,7 +124,7 @@ export class Uploads {
   async drop(id: string): Promise<void> {
     const upload = this.#find(id);
     this.#end(id);
-    // An append that is running notices it at its next bytes, and removes the file.
+    // A running append notices the end at its next bytes, and removes the file.
     if (upload.inUse === null) await this.#remove(upload);
   }
 
@@ -145,7 +149,10 @@ export class Uploads {
     return await this.#cluster.replicate(name, store, options);
   }
 
-  /** @throws Rejection `hashMismatch` */
+  /**
+   * Checks that the bytes of the upload match the name.
+   * @throws Rejection `hashMismatch`
+   */
   async #check({ hash, path, size }: Upload, name: BlobName): Promise<void> {
     if (name.function !== HASH_FUNCTION) {
       const bytes = readFile({ disk: this.#local.disk, path }, { start: 0, end: size }, this.#limits);
@@ -156,7 +163,7 @@ export class Uploads {
   async #write(id: string, upload: Upload, file: SyncedFile, bytes: Uint8Array): Promise<void> {
     const size = upload.size + bytes.length;
     if (size > this.#limits.blobBytes) throw tooLarge(this.#limits);
-    if (!this.#open.has(id)) throw unknown();
+    if (!this.#open.has(id)) throw unknownUpload();
     await upload.space.growTo(size);
     await this.#dropOnFailure(id, () => file.write(bytes));
     upload.space.wrote(bytes.length);
@@ -164,7 +171,7 @@ export class Uploads {
     upload.size = size;
   }
 
-  /** After a failed write or sync it is unknown what the file contains, so the upload ends. */
+  /** Runs a file operation, and ends the upload if it fails, because the content of the file is unknown then. */
   async #dropOnFailure<Result>(id: string, work: () => Promise<Result>): Promise<Result> {
     try {
       return await work();
@@ -212,7 +219,10 @@ export class Uploads {
     if (upload?.inUse === null) void this.drop(id);
   }
 
-  /** When a client continues on another connection, the node may not know yet that the first one is gone. */
+  /**
+   * Waits briefly for a call that is using the upload. When a client continues on another connection, the node may not
+   * know yet that the first one is gone.
+   */
   async #waitForAnother(id: string): Promise<void> {
     const { inUse } = this.#find(id);
     if (inUse !== null) await withTimeout(inUse, this.#limits.uploadWaitMs);
@@ -221,7 +231,7 @@ export class Uploads {
   #find(id: string): Upload {
     const upload = this.#open.get(id);
     if (upload !== undefined) return upload;
-    throw unknown();
+    throw unknownUpload();
   }
 }
 
@@ -233,6 +243,6 @@ async function syncAndClose(file: SyncedFile): Promise<void> {
   }
 }
 
-function unknown(): Rejection {
+function unknownUpload(): Rejection {
   return new Rejection('notFound', 'there is no such upload on this node; it may have ended or expired');
 }

@@ -10,12 +10,17 @@ export interface HeldBlob {
 export interface PutOptions {
   /** The announced size in bytes; null when it is not known. */
   readonly size: number | null;
-  /** The end of the retention of an output or a log, in milliseconds since the epoch. Null: it is part of the build cache. */
+  /**
+   * The end of the retention of an output or a log, in milliseconds since the epoch, or null if the blob is part of the
+   * build cache.
+   */
   readonly keepUntil: number | null;
-  /** The project that the blob is charged to, or the `logsAccount` of that project. Absent: it is not known. */
+  /**
+   * The project that the blob is charged to, or the `logsAccount` of that project. Absent if the project is unknown.
+   */
   readonly project?: string | undefined;
   readonly acknowledge?: Acknowledge;
-  /** Called while the bytes are written to a temporary file, if they are. They are not verified yet. */
+  /** Called as bytes are written to a temporary file, if the put uses one. The bytes are not verified yet. */
   readonly onWritten?: (file: WrittenFile) => void;
 }
 
@@ -29,7 +34,7 @@ export type BatchOptions = Pick<PutOptions, 'keepUntil' | 'project' | 'acknowled
 
 export interface WrittenFile {
   readonly path: string;
-  /** Its bytes so far. */
+  /** The number of bytes that have been written so far. */
   readonly size: number;
 }
 
@@ -42,7 +47,7 @@ export type Acknowledge = 'durable' | 'written';
 
 export interface Stored {
   readonly size: number;
-  /** The blob was present before the put. */
+  /** Whether the blob was present before the put. */
   readonly existed: boolean;
 }
 
@@ -58,88 +63,98 @@ export interface BlobStore {
   /**
    * Accepts the bytes once they are verified and durable; on failure nothing is kept. The bytes of a blob that is
    * already present are verified but not written again.
-   * @throws Rejection `hashMismatch`, `tooLarge`, `storageFull`; Fault `diskFull`, `diskFailed`; and the errors of `source`
+   * @throws Rejection `hashMismatch`, `tooLarge`, `storageFull`; Fault `diskFull`, `diskFailed`; and the errors of
+   *   `source`
    */
   put(name: BlobName, source: AsyncIterable<Uint8Array>, options?: PutRequest): Promise<PutResult>;
   /**
    * Accepts a sequence of small blobs, each preceded by its length (`put-all.ts`), once all are durable.
-   * @param project that they are charged to
-   * @returns their names in order, as `sha256:…`
+   * @param project the project that the blobs are charged to
+   * @returns the names of the blobs in order, as `sha256:…`
    * @throws as `putAll`
    */
   putAll(source: AsyncIterable<Uint8Array>, project: string): Promise<readonly string[]>;
   /**
    * Accepts a tar archive, which may be compressed with gzip, as a tree, once all its blobs are durable.
-   * @param project that they are charged to
+   * @param project the project that the blobs are charged to
    * @returns the name of the root folder, as `sha256:…`
-   * @throws as `put`; Rejection `invalidTree`, `tooManyRequests`. Some of the files may be stored then
+   * @throws as `put`; Rejection `invalidTree`, `tooManyRequests`. Some of the files may remain stored after a failure
    */
   putArchive(source: AsyncIterable<Uint8Array>, project: string): Promise<string>;
   /**
-   * Like `put`, for bytes whose hash the caller does not know. They become a part of the project's build cache, and are
+   * Stores bytes whose hash the caller does not know. They become a part of the project's build cache, and are
    * acknowledged once they are `written`.
    * @throws as `put`; Rejection `tooManyRequests`
    */
   putUnnamed(source: AsyncIterable<Uint8Array>, request: UnnamedPut): Promise<Digest>;
   /**
-   * Adds bytes to an upload on any member, which becomes a blob as with `put` once it is complete. It is safe to repeat.
-   * If the upload is unknown or its member is unreachable, an empty one begins on this node.
+   * Adds bytes to an upload on any member, which becomes a blob as with `put` once it is complete. It is safe to
+   * repeat. If the upload is unknown or its member is unreachable, an empty one begins on this node.
    * @throws as `put`; Rejection `invalidRequest`, `tooManyRequests`
    */
   putPart(part: BlobPart, source: AsyncIterable<Uint8Array>): Promise<PartResult>;
   /**
-   * `end` of the range is exclusive, and the range is clamped to the size. A blob that is read completely is verified:
-   * the stream ends normally only if the hash matches.
+   * Opens a blob for reading. The `end` of the range is exclusive, and the range is clamped to the size. A blob that is
+   * read completely is verified: the stream ends normally only if the hash matches.
    * @throws Rejection `notFound`, `invalidRequest`; while reading Fault `corrupt`, `diskFailed`
    */
   open(name: BlobName, range?: ByteRange): Promise<Blob>;
-  /** Null when no member has the blob. */
+  /** Returns the size of a blob, or null if no member has it. */
   stat(name: BlobName): Promise<{ readonly size: number } | null>;
-  /** Keeps a stored blob like a log of the project, until this time in milliseconds. @throws as `open` and `put` */
+  /**
+   * Keeps a stored blob like a log of the project until `keepUntil`, in milliseconds since the epoch.
+   * @throws as `open` and `put`
+   */
   keepAsLog(name: BlobName, project: string, keepUntil: number): Promise<void>;
-  /** The blobs that no member has, in the given order. */
+  /** Returns the blobs that no member has, in the given order. */
   missing(names: readonly WantedBlob[]): Promise<readonly BlobName[]>;
-  /** The blobs in the format of `node/blobs/export-blobs.ts`, for a backup. */
+  /** Streams the blobs for a backup, in the format of `node/blobs/export-blobs.ts`. */
   exportAll(names: readonly WantedBlob[]): Promise<AsyncIterable<Uint8Array>>;
   readonly uploads: BlobUploads;
   readonly resultBlobs: {
     /**
-     * Like `missing`, for the blobs that a cached result names. No other member is asked for a blob that is here, but its
-     * other holders learn of the use later.
-     * @param project that is charged for the copies which this causes
+     * Returns those blobs of a cached result that no member has. No other member is asked for a blob that is on this
+     * node, but its other holders learn of the use later.
+     * @param project the project that is charged for any copies that this call causes
      */
     missing(digests: readonly Digest[], project: string): Promise<readonly Digest[]>;
   };
 }
 
 /**
- * Uploads of bytes whose hash is known only at the end. They are on this node, and end when it stops or when they are not
- * used for an hour (`blobUploadIdleMs`). One call at a time uses an upload; others wait a moment for it, and then throw
- * Rejection `conflict`.
+ * Uploads of bytes whose hash is known only at the end. An upload exists only on this node, and ends when the node
+ * stops or after an hour without use (`blobUploadIdleMs`). One call at a time can use an upload; other calls wait a
+ * moment for it, and then throw Rejection `conflict`.
  */
 export interface BlobUploads {
   /**
-   * @param project whose share of `blobUploads` it uses
-   * @returns the id of a new upload
+   * Begins an upload and returns its id.
+   * @param project the project whose share of `blobUploads` the upload uses
    * @throws Rejection `tooManyRequests`; Fault `diskFailed`
    */
   begin(project?: string): Promise<string>;
   /**
-   * Appends bytes. What arrived stays when the source fails, so that the client can continue there.
+   * Appends bytes. If the source fails, the bytes that have arrived are kept, so that the client can resume after them.
    * @param at the expected size so far; null to append at the end
    * @returns the size afterwards
-   * @throws Rejection `notFound`, `tooLarge`, `conflict` also when the size is not `at`; Fault `diskFull`; the errors of
-   *   `source`; Fault `diskFailed`: the upload has ended
+   * @throws Rejection `notFound`, `tooLarge`, `conflict` also when the size is not `at`; Fault `diskFull`; the errors
+   *   of `source`; Fault `diskFailed`: the upload has ended
    */
   append(id: string, at: number | null, source: AsyncIterable<Uint8Array>): Promise<number>;
-  /** In bytes. @throws Rejection `notFound` */
+  /**
+   * Returns the number of bytes that have been uploaded so far.
+   * @throws Rejection `notFound`
+   */
   size(id: string): Promise<number>;
   /**
-   * Makes the upload a blob, like `put`. The upload has ended then, also when this fails.
+   * Turns the upload into a blob, as `put` does. The upload ends even if this fails.
    * @throws Rejection `hashMismatch`, `notFound`, `conflict`
    */
   finish(id: string, name: BlobName): Promise<PutResult>;
-  /** Removes the upload. @throws Rejection `notFound` */
+  /**
+   * Removes the upload.
+   * @throws Rejection `notFound`
+   */
   drop(id: string): Promise<void>;
 }
 
@@ -147,11 +162,12 @@ export interface PutRequest {
   /** The announced size in bytes. */
   readonly size?: number;
   /**
-   * Milliseconds since the epoch: until then, for example while the job that made it is kept, other blobs are evicted
-   * first. Blobs that unfinished jobs need are never evicted, with or without this.
+   * The end of the blob's retention, in milliseconds since the epoch, such as the time until which the job that made it
+   * is kept. Until then, other blobs are evicted first. Blobs that unfinished jobs need are never evicted, whatever
+   * their retention.
    */
   readonly keepUntil?: number;
-  /** The project that keeps the blob until then, or whose token uploads it: see `shareHolder`. */
+  /** The project that keeps the blob until `keepUntil`, or whose token uploads it: see `shareHolder`. */
   readonly project?: string;
 }
 
@@ -167,22 +183,23 @@ export interface BlobPart {
   readonly owner: string;
   readonly upload?: string | undefined;
   readonly offset: number;
-  /** These two are as in `PutRequest`. */
+  /** The end of the blob's retention, as in `PutRequest`. */
   readonly keepUntil: number | null;
+  /** The project that the blob is charged to, as in `PutRequest`. */
   readonly project: string;
 }
 
-/** Where the caller continues. */
+/** The upload and the offset at which the caller sends the next part. */
 export interface PartResult {
   readonly upload: string;
   readonly offset: number;
-  /** The blob is verified, and has its copies. */
+  /** Whether the blob is complete, verified and replicated. */
   readonly stored: boolean;
 }
 
 export interface PutResult {
   readonly size: number;
-  /** The blob was present before the put. */
+  /** Whether the blob was present before the put. */
   readonly existed: boolean;
   /** The number of nodes with a durable copy; fewer than configured when no more were reachable. */
   readonly copies: number;
@@ -205,23 +222,23 @@ export interface BlobFigures {
   readonly evicted: number;
   readonly damaged: number;
   readonly scrubbedBytes: number;
-  /** Copies of new blobs made at other members. */
+  /** The number of copies of new blobs that were made on other members. */
   readonly copied: number;
-  /** Copies made on other members by repair. */
+  /** The number of copies that repair has made on other members. */
   readonly repaired: number;
-  /** Lost or damaged blobs of this node that were restored. */
+  /** The number of lost or damaged blobs of this node that were restored. */
   readonly restored: number;
-  /** Copies removed because this node is not one of their holders. */
+  /** The number of copies that were removed because this node is not one of their holders. */
   readonly surplusRemoved: number;
-  /** Blobs on this node that lacked a copy elsewhere at the last review. */
+  /** The number of blobs on this node that lacked a copy elsewhere at the last review. */
   readonly copiesMissing: number;
-  /** Reads that another member answered. */
+  /** The number of reads that another member answered. */
   readonly readElsewhere: number;
   readonly bytesSent: number;
   readonly bytesReceived: number;
 }
 
-/** For a leaving node: the number of blobs that would lack copies without it. */
+/** The progress of a leaving node: `left` is the number of blobs that would lack copies without it. */
 export interface HandOver {
   readonly left: number;
 }

@@ -5,12 +5,12 @@ import type { CatalogObject, Checkpoint, JournalView } from '../../../src/space/
 export interface BucketSettings {
   /** `s3://BUCKET/PREFIX?OPTIONS`. The bucket and the prefix never change. */
   readonly address: string;
-  /** The variables `AWS_*` and those of proxies. */
+  /** The environment variables `AWS_*`, and those that configure proxies. */
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The id of the cluster that was first given the bucket. A recovery changes `clusterId`, but not this. */
   readonly origin: string;
   readonly clusterId: string;
-  /** The most bytes that the blobs in the bucket may have. */
+  /** The maximum total size of the blobs in the bucket. */
   readonly spaceBytes: number;
   /** The position of the latest segment of the journal, or 0. */
   readonly position: number;
@@ -19,7 +19,7 @@ export interface BucketSettings {
 /** The replicated state, as the blob thread uses it for the bucket. All methods throw the errors of proposals. */
 export interface BucketLog {
   /**
-   * The result includes everything that was committed before the call.
+   * Reads the journal. The result includes everything that was committed before the call.
    * @param from the first position that is wanted
    */
   read(from: number): Promise<JournalView>;
@@ -29,11 +29,17 @@ export interface BucketLog {
    * @throws Rejection if that round is too old, the journal is full or the bucket belongs to another cluster
    */
   append(segment: CatalogObject, round: Timestamp): Promise<void>;
-  /** Replaces the segments up to the checkpoint's position. @throws Rejection as `append`, and if a later one exists */
+  /**
+   * Replaces the segments up to the checkpoint's position.
+   * @throws Rejection as `append`, and if a later checkpoint exists
+   */
   checkpoint(checkpoint: Checkpoint, round: Timestamp): Promise<void>;
-  /** Sets `JournalView.round` to the time of the cluster, but never back. */
+  /** Advances `JournalView.round` to the time of the cluster. The round never moves backwards. */
   beginRound(): Promise<void>;
-  /** Whether this member is the leader. If it is, the blob thread knows all blobs that the committed state needs. */
+  /**
+   * Returns whether this member is the leader. If it is, the blob thread knows all blobs that the committed state
+   * needs.
+   */
   leads(): Promise<boolean>;
 }
 
@@ -52,17 +58,19 @@ export interface BucketRequests {
 
 /** How one member sees the bucket. Counters begin at the start of the member. */
 export interface BucketStatus {
-  /** What this member's catalog lists, without the blobs that are about to be deleted. */
+  /** The number of blobs in this member's catalog, excluding those that are about to be deleted. */
   readonly blobs: number;
   readonly bytes: number;
   readonly spaceBytes: number;
-  /** The blobs whose objects were found missing or damaged. */
+  /** The number of blobs whose objects were found missing or damaged. */
   readonly damagedBlobs: number;
-  /** When the latest search began after which no blob of this member's disk was left to upload; null if none has. */
+  /**
+   * The start time of the latest sweep that left no blob of this member's disk to upload, or null if there was none.
+   */
   readonly uploadedUntil: number | null;
-  /** Null while the bucket works. */
+  /** The current failure, or null while the bucket works. */
   readonly failure: BucketFailure | null;
-  /** An upload in parts and a list of several pages each count once. */
+  /** The number of requests of each kind. A multipart upload and a listing of several pages each count once. */
   readonly requests: BucketRequests;
   readonly bytesWritten: number;
   readonly bytesRead: number;

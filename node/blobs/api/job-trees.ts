@@ -11,9 +11,11 @@ export interface TreePart {
 }
 
 /**
- * How a job gets files. `shared`: read-only hard links to files that other jobs use, too. `own`: read-only copies, for a
- * job that could change those although it is isolated from the others. `writable`: copies that it may change. `cache`: such
- * copies that are older than all inputs.
+ * How a job gets its files.
+ * - `shared`: read-only hard links to files that other jobs use too.
+ * - `own`: read-only copies, for a job that is isolated from the others but could change shared files.
+ * - `writable`: copies that the job may change.
+ * - `cache`: writable copies that are older than all inputs.
  */
 export type InputSharing = 'shared' | 'own' | 'writable' | 'cache';
 
@@ -27,13 +29,16 @@ export interface LoanTerms {
   /** Identifies the loan until the folder is taken back. */
   readonly loan: string;
   readonly sharing: InputSharing;
-  /** Who gets the folders, and the files that only their owner may read or change. Null: the user of this process. */
+  /**
+   * The owner of the folders, and of the files that only their owner may read or change. Null stands for the user of
+   * this process.
+   */
   readonly owner: FileOwner | null;
 }
 
 /** The layers of a work folder that was mounted as an overlay. */
 export interface OverlayFolders {
-  /** What the job has created or changed. */
+  /** The upper layer, with what the job has created or changed. */
   readonly work: string;
   readonly inputs: string;
 }
@@ -44,15 +49,18 @@ export interface OutputPlaces {
   readonly work: string;
   /** The lower layer, if the job saw its work folder as an overlay. */
   readonly inputs?: string;
-  /** The job saw its folders at `ISOLATED_PATHS`. */
+  /** Set if the job saw its folders at `ISOLATED_PATHS`. */
   readonly isIsolated?: true;
-  /** The folder that the job received as QUORATE_OUTPUTS; everything in it is kept. Null: only `patterns` count. */
+  /**
+   * The folder that the job received as QUORATE_OUTPUTS; everything in it is kept. If null, only `patterns` select
+   * outputs.
+   */
   readonly outputs: string | null;
   /** Paths relative to the work folder, which include all their contents, or glob patterns such as `reports/*.xml`. */
   readonly patterns: readonly string[];
-  /** How long to keep the outputs, in milliseconds since the epoch. */
+  /** The end of the retention of the outputs, in milliseconds since the epoch. */
   readonly keepUntil: number;
-  /** The project that keeps them. */
+  /** The project that the outputs are charged to. */
   readonly project?: string | undefined;
   /** The digest function for the names; SHA-256 by default. */
   readonly digestFunction?: DigestFunction;
@@ -60,7 +68,7 @@ export interface OutputPlaces {
   readonly acknowledge: Acknowledge;
   /** A tree that the cluster keeps anyway. What the outputs have in common with it is not stored again. */
   readonly stored?: BlobName;
-  /** For a worker, which may store blobs only for its jobs. */
+  /** The job that the blobs belong to. A worker must name it, because it may store blobs only for its own jobs. */
   readonly owner?: { readonly job: string; readonly kind: 'outputs' | 'cache' } | undefined;
 }
 
@@ -69,24 +77,24 @@ export interface JobTrees {
   /**
    * Creates a folder that contains these trees; it must not exist yet. Nothing is left after a failure or an abort.
    * @param sharing `shared` by default
-   * @throws Rejection `notFound` for a blob that no member has, `invalidTree`, `tooLarge`; Fault, with `causedBy` if this
-   *   machine cannot write files
+   * @throws Rejection `notFound` for a blob that no member has, `invalidTree`, `tooLarge`; Fault, with `causedBy` if
+   *   this machine cannot write files
    */
   materialise(parts: readonly TreePart[], folder: string, signal: AbortSignal, sharing?: InputSharing): Promise<void>;
   /**
-   * As `materialise`, but makes the folder from those of earlier jobs, and writes only the difference.
-   * @returns false if the inputs are too small for that. The folder is an ordinary one then, and is not taken back
+   * Creates the folder as `materialise` does, but reuses the folder of an earlier job and writes only the difference.
+   * @returns false if the inputs are too small for reuse. The folder is then an ordinary one, and is not taken back
    */
   lendInputs(parts: readonly TreePart[], folder: string, signal: AbortSignal, terms: LoanTerms): Promise<boolean>;
   /**
-   * Ends a loan, and keeps its folder for later jobs. Nothing may have changed that folder.
-   * @param places where the folder may be. If it is at none of them, it is given up
+   * Ends a loan, and keeps its folder for later jobs. The folder must be unchanged.
+   * @param places the paths at which the folder may be. If it is at none of them, the loan is abandoned
    * @throws Fault `diskFull`, `diskFailed`
    */
   takeBackInputs(loan: string, places: readonly string[]): Promise<void>;
   /**
-   * Makes folders of an ended job complete in the upper layer, so that they can be moved elsewhere. If that takes files
-   * from the lower one, its loan is given up.
+   * Completes folders of an ended job in the upper layer, so that they can be moved elsewhere. If that moves files out
+   * of the lower layer, the loan of that layer is abandoned.
    * @param paths relative to the work folder
    * @throws Fault `diskFull`, `diskFailed`
    */
@@ -99,6 +107,7 @@ export interface JobTrees {
    */
   keep(places: OutputPlaces): Promise<Outputs | null>;
   /**
+   * Checks that this machine can write inputs and store outputs.
    * @param removable folders whose space counts as free
    * @returns the bytes that these folders occupy
    * @throws Fault `diskFull`, `diskFailed` while this machine cannot write inputs or store outputs
@@ -121,13 +130,22 @@ export interface TreeBlobs {
   open(digest: Digest): Promise<{ readonly size: number; readonly stream: AsyncIterable<Uint8Array> }>;
   /** Stores a batch of small files and of folders, or one large folder. */
   putMany(blobs: readonly TreeBlob[], options: KeepOptions): Promise<unknown>;
-  /** The verified bytes of a `BlobBatch`, in its order. They may share buffers. @throws as `readListed` */
+  /**
+   * Returns the verified bytes of the blobs of a `BlobBatch`, in its order. The results may share buffers.
+   * @throws as `readListed`
+   */
   readMany(digests: readonly Digest[]): Promise<readonly Uint8Array[]>;
-  /** Whether each blob can be read without the network. Default: none can. */
+  /** Returns for each blob whether it can be read without the network. If the method is absent, none can. */
   areHere?(digests: readonly Digest[]): Promise<readonly boolean[]>;
-  /** Prepares `readFolder` for a `BlobBatch` of folders. @throws as `readMany` */
+  /**
+   * Prepares `readFolder` for a `BlobBatch` of folders.
+   * @throws as `readMany`
+   */
   prefetchFolders?(digests: readonly Digest[]): Promise<void>;
-  /** The verified bytes of a folder. Recently read or stored folders are cached. @throws as `readDirectory` */
+  /**
+   * Returns the verified bytes of a folder. Recently read or stored folders are cached.
+   * @throws as `readDirectory`
+   */
   readFolder(name: BlobName): Promise<Uint8Array>;
   /** Stores a file that is no longer written to. */
   putFile(digest: Digest, path: string, options: KeepOptions): Promise<unknown>;
@@ -143,7 +161,7 @@ export interface JobTreesOptions {
   readonly filesFolder: string;
   /** Maximum total size of the cached files, and of the input folders that are kept beside that folder. */
   readonly filesBytes: number;
-  /** As in `FileCacheOptions`. */
+  /** The space that input files may use, if that is less than their file system shows. */
   readonly spaceBytes?: number | undefined;
   /** Maximum total size of the outputs of one job: the blob capacity of this node. */
   readonly outputBytes: number;

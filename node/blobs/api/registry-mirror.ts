@@ -6,14 +6,14 @@ import type { ByteRange } from '../bytes/blob-bytes.ts';
 
 /** A registry whose content this cluster may fetch and keep. */
 export interface MirroredRegistry {
-  /** As names of images begin: `docker.io`, `registry.example:5000`. */
+  /** The name with which its images begin, such as `docker.io` or `registry.example:5000`. */
   readonly name: string;
   readonly origin: string;
 }
 
 export interface MirroredContent {
   readonly repository: MirroredRepository;
-  /** Registries serve the two under different paths. */
+  /** Registries serve manifests and blobs under different paths. */
   readonly kind: 'manifest' | 'blob';
   readonly name: BlobName;
 }
@@ -22,29 +22,30 @@ export interface MirroredContent {
 export interface Arrival {
   readonly content: MirroredContent;
   readonly at: NodeId;
-  /** Null if the registry did not name it. */
+  /** The size in bytes, or null if the registry did not announce it. */
   readonly size: number | null;
 }
 
 /**
- * Fetches content of other registries into the cluster. The methods throw Rejection `notFound` and `forbidden` as the
- * registry answers, `notSupported` for one that this node does not mirror; Fault `peerUnreachable`.
+ * Fetches content of other registries into the cluster. The methods throw Rejection `notFound` or `forbidden` if the
+ * registry answers so, Rejection `notSupported` for a registry that this node does not mirror, and Fault
+ * `peerUnreachable`.
  */
 export interface RegistryMirror {
-  /** The manifest that a tag has now, from the registry. */
+  /** Asks the registry which manifest a tag currently names. */
   resolveTag(repository: MirroredRepository, tag: string): Promise<BlobName>;
   /**
    * Resolves once a member has the content.
-   * @param project whose share of `mirrorFetches` it uses
+   * @param project the project whose share of `mirrorFetches` the fetch uses
    * @throws Rejection `tooManyRequests`; Fault as `BlobStore.put`
    */
   provide(content: MirroredContent, project?: string): Promise<void>;
   /**
-   * Like `provide`, but does not wait for the end of a long fetch.
+   * Fetches the content as `provide` does, but does not wait for the end of a long fetch.
    * @returns null if a member has the content
    */
   beginFetch(content: MirroredContent, project?: string): Promise<Arrival | null>;
-  /** The bytes while they arrive. The last one of the content follows only if its hash is right. */
+  /** Streams the bytes while they arrive. The last byte of the content is sent only if the hash is right. */
   openArrival(arrival: Arrival, range?: ByteRange): Promise<AsyncIterable<Uint8Array>>;
 }
 
@@ -53,8 +54,9 @@ const ADDRESSES: Readonly<Record<string, string>> = { 'docker.io': 'registry-1.d
 const FORM = /^(?:(https?):\/\/)?(([a-z0-9]+(?:[.-]+[a-z0-9]+)*)(?::\d{1,5})?)$/;
 
 /**
- * Reads `HOST`, `HOST:PORT` or either with `http://` for a registry without encryption. As for docker, that is the default
- * for a registry on this machine. Null: it is none of these, or no name of an image could begin so.
+ * Parses `HOST` or `HOST:PORT`. The prefix `http://` selects a registry without encryption, which is the default for a
+ * registry on this machine, as in Docker.
+ * @returns null if the text has another form, or if no image name could begin with it
  */
 export function parseMirroredRegistry(text: string): MirroredRegistry | null {
   const [, given, name = '', host = ''] = FORM.exec(text) ?? [];

@@ -2,24 +2,27 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { KeepOptions } from './job-trees.ts';
 
-/** An entry of a folder: the position of that folder among the steps, from 1 and with 0 for the root, and the hash. */
+/**
+ * An entry of a folder, given by the folder's position and the entry's hash. Position 0 is the root, and the steps are
+ * numbered from 1.
+ */
 export type Step = readonly [folder: number, hash: string];
 
-/** Blobs of a root that the caller may read, with the way from the root to each of them. */
+/** A request for blobs under a root that the caller may read. The path from the root to each blob is the proof. */
 export interface ProvenRead {
   readonly root: BlobName;
   /** Only a tree has entries: the bytes of a file must not grant access to what they name. */
   readonly content: 'tree' | 'blob';
   readonly steps: readonly Step[];
-  /** Positions, as in `Step`. */
+  /** The positions of the wanted blobs, numbered as in `Step`. */
   readonly wanted: readonly number[];
-  /** Where a single blob begins. */
+  /** The byte offset at which the read of a single blob begins. */
   readonly offset: number;
   /** The id of the worker. */
   readonly reader: string;
-  /** The caller wants only the root of a tree, and accepts further blobs of it. */
+  /** Set if the caller wants only the root of a tree, but accepts further blobs of that tree. */
   readonly ahead?: true | undefined;
-  /** The caller wants one whole blob, and accepts its address in the bucket instead. */
+  /** Set if the caller wants one whole blob, and accepts its address in the bucket instead of its bytes. */
   readonly direct?: true | undefined;
 }
 
@@ -59,9 +62,9 @@ export interface Placement {
 }
 
 export interface WorkerPut extends KeepOptions {
-  /** Makes the receipts of one attempt. */
+  /** The key with which the receipts of one attempt are computed. */
   readonly key: Uint8Array;
-  /** How much the attempt may still add to the store. */
+  /** The number of bytes that the attempt may still add to the store. */
   readonly maxBytes: number;
   /** The root of a tree that may consist of exactly these blobs. */
   readonly root?: BlobName | undefined;
@@ -71,7 +74,7 @@ export interface Receipt {
   /** The XOR of the MACs of the blobs, in hexadecimal digits. */
   readonly receipt: string;
   readonly addedBytes: number;
-  /** Null unless the blobs are the whole tree of `root`. */
+  /** The checked tree if the blobs are the whole tree of `root`, and otherwise null. */
   readonly tree: CheckedTree | null;
 }
 
@@ -82,7 +85,7 @@ export interface ClaimedTree {
   /** The XOR of the receipts for all other blobs of the tree, each of which was sent once. */
   readonly receipt: string;
   readonly key: Uint8Array;
-  /** The names that lead to the folder that is measured. */
+  /** The path of the folder whose size is measured, as a list of names. */
   readonly path: readonly string[];
 }
 
@@ -95,18 +98,27 @@ export interface CheckedTree {
 export interface WorkerBlobs {
   placement(): Promise<Placement>;
   /**
-   * Each wanted blob follows its size, and each further one its digest. Only a `direct` read may get an address.
+   * Reads blobs for a worker. In the result, each wanted blob is preceded by its size, and each further blob by its
+   * digest. Only a `direct` read may get an address instead.
    * @throws Rejection `forbidden` for a wrong step, `tooLarge`; as `BlobStore.open`
    */
   readProven(read: ProvenRead): Promise<Transferred | AddressedBlob>;
   /**
-   * `LocatedFiles` as JSON, so that the thread of consensus only passes bytes on.
-   * @param root of a tree that the caller may read
+   * Returns where the bucket has the files of a tree. The `LocatedFiles` are encoded as JSON here, so that the thread
+   * that runs consensus only forwards bytes.
+   * @param root the root of a tree that the caller may read
    * @throws as `TreeBlobs.readFolder`
    */
   locateTree(root: BlobName): Promise<Uint8Array>;
-  /** Each blob follows its digest. @throws Rejection `invalidRequest`, `tooLarge`; as `BlobStore.put` */
+  /**
+   * Stores a worker's blobs, each of which is preceded by its digest in `source`, and returns their receipt.
+   * @throws Rejection `invalidRequest`, `tooLarge`; as `BlobStore.put`
+   */
   putForWorker(source: Transferred, put: WorkerPut): Promise<Receipt>;
-  /** Null: the tree has no folder at the path. @throws Rejection `forbidden` if a blob has no receipt; as `walkTree` */
+  /**
+   * Verifies that the receipts cover a tree, and measures its folder at `path`. Returns null if there is no such
+   * folder.
+   * @throws Rejection `forbidden` if a blob has no receipt; as `walkTree`
+   */
   checkTree(tree: ClaimedTree): Promise<CheckedTree | null>;
 }

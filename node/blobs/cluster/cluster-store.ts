@@ -17,7 +17,7 @@ export interface ClusterStoreDependencies extends RemoteBlobsDependencies {
   readonly peers: Peers;
   readonly holders: Holders;
   readonly durability: Durability;
-  /** Null unless the cluster has a bucket. */
+  /** Returns the cluster's bucket, or null if it has none. */
   readonly bucket: () => Bucket | null;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
@@ -25,15 +25,15 @@ export interface ClusterStoreDependencies extends RemoteBlobsDependencies {
 
 type CopyOptions = Omit<PutOptions, 'size'>;
 
-interface Counted {
+interface CountedBlob {
   readonly name: WantedBlob;
   isFound: boolean;
-  /** On members that stay. */
+  /** The number of copies on members that are not leaving. */
   copies: number;
 }
 
 export interface PutCopies extends Stored {
-  /** Durable copies when the put was acknowledged. */
+  /** The number of durable copies when the put was acknowledged. */
   readonly copies: number;
 }
 
@@ -63,18 +63,24 @@ export class ClusterStore {
     return { copied: this.#dependencies.durability.copied, readElsewhere: this.#readElsewhere };
   }
 
-  /** Copies a blob from other members or the bucket to this node. @returns as `RemoteBlobs.fetch` */
+  /** Copies a blob from other members or the bucket to this node, and returns whether it exists. */
   async fetch(name: BlobName): Promise<boolean> {
-    // The search looks here last, so it could miss a blob that repair moves away meanwhile.
+    // The search checks this node last, so it could miss a blob that repair moves away meanwhile.
     return (await this.#dependencies.local.stat(name)) !== null || (await this.#fetchHere(name));
   }
 
-  /** @throws as `LocalStore.put` and `Durability.copy` */
+  /**
+   * Stores a blob on this node, and replicates it.
+   * @throws as `LocalStore.put` and `Durability.copy`
+   */
   async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions): Promise<PutCopies> {
     return await this.replicate(name, () => this.#dependencies.local.put(name, source, options), options);
   }
 
-  /** Like `put` for each blob. Small ones share a write, and a request to each member. @throws as `LocalStore.putMany` */
+  /**
+   * Stores and replicates several blobs. The small ones share one write, and one request to each member.
+   * @throws as `LocalStore.putMany`
+   */
   async putMany(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
     const large = new Map<HeldBlob, Stored>();
     for (const blob of blobs) {
@@ -82,12 +88,8 @@ export class ClusterStore {
       if (size <= this.#options.limits.shortBytes) continue;
       large.set(blob, await this.put(blob.name, singleChunk(blob.bytes), { ...options, size }));
     }
-    const small = (
-      await this.#putSmall(
-        blobs.filter((blob) => !large.has(blob)),
-        options,
-      )
-    ).values();
+    const smallBlobs = blobs.filter((blob) => !large.has(blob));
+    const small = (await this.#putSmall(smallBlobs, options)).values();
     return blobs.flatMap((blob) => large.get(blob) ?? small.next().value ?? []);
   }
 
@@ -103,20 +105,24 @@ export class ClusterStore {
   }
 
   /**
-   * Other members soon read the few small blobs of an action: the member of the worker reads its inputs, and the member of
-   * the client its outputs. With three members, a spare copy puts them on all, which makes these reads local.
+   * Returns whether the blobs should get a spare copy. Other members soon read the few small blobs of an action: the
+   * worker's member reads its inputs, and the client's member its outputs. With three members, a spare copy puts them
+   * on all, which makes these reads local.
    */
   #isWorthSpare(blobs: readonly HeldBlob[], { acknowledge }: BatchOptions): boolean {
     const { copies, limits } = this.#options;
     return acknowledge === 'written' && copies > 1 && bytesIn(blobs) <= limits.spareCopyBytes;
   }
 
-  /** @throws as `LocalStore.adopt` and `Durability.copy` */
+  /**
+   * Stores a file of this node as a blob, and replicates it.
+   * @throws as `LocalStore.adopt` and `Durability.copy`
+   */
   async putFile(name: BlobName, path: string, options: CopyOptions): Promise<PutCopies> {
     return await this.replicate(name, () => this.#dependencies.local.adopt(name, path, options), options);
   }
 
-  /** Like `put`, for a blob that `store` adds to this node. */
+  /** Runs `store`, which adds a blob to this node, and then replicates that blob. */
   async replicate(name: BlobName, store: () => Promise<Stored>, options: CopyOptions): Promise<PutCopies> {
     const { local, peers, durability, bucket, now } = this.#dependencies;
     return await this.#write(async () => {
@@ -137,6 +143,7 @@ export class ClusterStore {
   }
 
   /**
+   * Opens a blob from this node's disk, from another member or from the bucket.
    * @throws Rejection `notFound`, `invalidRequest`; Fault `blobUnavailable` while members that may have it are
    *   unreachable, `peerUnreachable` when one of the reachable members could not be asked, `bucketUnavailable`
    */
@@ -145,7 +152,7 @@ export class ClusterStore {
     const { size, stream } =
       (await this.#dependencies.local.openIfHere(name, range)) ?? (await this.#readRemote(name, range));
     const hasBucket = this.#dependencies.bucket() !== null;
-    return { size, stream: this.#counting(hasBucket ? this.#orFromBucket(name, range, stream) : stream) };
+    return { size, stream: this.#countAsActive(hasBucket ? this.#orFromBucket(name, range, stream) : stream) };
   }
 
   async #readRemote(name: BlobName, range: ByteRange): Promise<OpenBlob> {
@@ -158,7 +165,10 @@ export class ClusterStore {
     }
   }
 
-  /** A file is opened only when its first bytes are wanted. By then it may have left its disk for the bucket. */
+  /**
+   * Forwards a stream, and falls back to the bucket if it fails before its first byte. A file is opened only when its
+   * first bytes are wanted, and by then it may have left its disk for the bucket.
+   */
   async *#orFromBucket(name: BlobName, range: ByteRange, stream: OpenBlob['stream']): OpenBlob['stream'] {
     let hasBegun = false;
     try {
@@ -172,14 +182,20 @@ export class ClusterStore {
     }
   }
 
-  /** @param error why no disk has given the blob. It is thrown unless the bucket has the blob */
+  /**
+   * Opens a blob in the bucket.
+   * @param error the reason why no disk has supplied the blob. It is thrown unless the bucket has the blob
+   */
   async #openInBucket(name: BlobName, range: ByteRange, error: unknown): Promise<OpenBlob> {
     const blob = mayBeInBucket(error) ? await this.#findInBucket(name, range) : null;
     if (blob === null) throw error;
     return blob;
   }
 
-  /** Null also if the bucket has lost the blob, because only the search on the disks tells whether a copy may be left. */
+  /**
+   * Opens a blob in the bucket, or returns null. A blob that the bucket has lost also yields null, because only the
+   * search on the disks shows whether a copy may be left.
+   */
   async #findInBucket(name: BlobName, range: ByteRange): Promise<OpenBlob | null> {
     try {
       return (await this.#dependencies.bucket()?.open(name, range)) ?? null;
@@ -189,7 +205,10 @@ export class ClusterStore {
     }
   }
 
-  /** @throws Fault as `read` */
+  /**
+   * Returns the size of a blob, or null if it does not exist.
+   * @throws Fault as `read`
+   */
   async stat(name: BlobName): Promise<{ readonly size: number } | null> {
     if (isEmptyBlob(name)) return { size: 0 };
     const here = await this.#dependencies.local.stat(name);
@@ -206,8 +225,9 @@ export class ClusterStore {
   }
 
   /**
-   * The blobs that the caller must upload; unreachable members may have some of them. The caller relies on the others as
-   * on an acknowledged put, so those that lack copies get them first, and this counts as a use.
+   * Returns the blobs that the caller must upload, although unreachable members may have some of them. The caller
+   * relies on the other blobs as on an acknowledged put, so they first get any copies that they lack, and a use is
+   * recorded.
    * @throws as `put`
    */
   async missing(names: readonly WantedBlob[], acknowledge: Acknowledge): Promise<readonly WantedBlob[]> {
@@ -221,7 +241,7 @@ export class ClusterStore {
       if (!isFound) return 'absent';
       return name.size !== undefined && name.size <= shortBytes ? 'small' : 'large';
     });
-    const copy = async ({ name }: Counted): Promise<void> => {
+    const copy = async ({ name }: CountedBlob): Promise<void> => {
       const project = await this.#accountOf(name);
       await this.replicate(name, () => this.#bringHere(name), { keepUntil: null, project, acknowledge });
     };
@@ -231,8 +251,8 @@ export class ClusterStore {
   }
 
   /**
-   * Like `missing`, for a caller that can do without the blobs. While the bucket cannot be read, those that no disk has
-   * count too, so that the caller does not wait for it.
+   * Returns the missing blobs to a caller that can do without them. While the bucket cannot be read, the result
+   * includes all blobs that no disk has, so that the caller does not wait for the bucket.
    */
   async unreadable(names: readonly WantedBlob[]): Promise<readonly WantedBlob[]> {
     if (this.#dependencies.bucket()?.isUnreadable !== true) return await this.missing(names, 'written');
@@ -240,15 +260,18 @@ export class ClusterStore {
     return lacking.filter(({ isFound }) => !isFound).map(({ name }) => name);
   }
 
-  /** One copy says nothing about the others: its write may have been refused, or they were evicted. */
-  async #lackingCopies(names: readonly WantedBlob[], acknowledge: Acknowledge): Promise<readonly Counted[]> {
+  /**
+   * Returns the blobs that have fewer copies than required. One copy proves nothing about the others: its write may
+   * have been refused, or the others may have been evicted.
+   */
+  async #lackingCopies(names: readonly WantedBlob[], acknowledge: Acknowledge): Promise<readonly CountedBlob[]> {
     const { local, holders, peers, durability } = this.#dependencies;
     const sizes = await local.useAll(names, acknowledge);
     const required = holders.requiredCopies();
     const own = holders.selfLeaves ? 0 : 1;
-    const isLacking = ({ copies }: Counted): boolean => copies < required;
+    const isLacking = ({ copies }: CountedBlob): boolean => copies < required;
     const open = names
-      .map((name, at): Counted => {
+      .map((name, at): CountedBlob => {
         if (isEmptyBlob(name) && isWanted(name, 0)) return { name, isFound: true, copies: required };
         const isFound = isWanted(name, sizes[at] ?? null);
         return { name, isFound, copies: isFound ? own : 0 };
@@ -274,8 +297,11 @@ export class ClusterStore {
     return open.filter(isLacking);
   }
 
-  /** What the bucket keeps needs no copies. What it is about to delete is brought back to the disks, which saves it. */
-  async #notInBucket(lacking: readonly Counted[]): Promise<readonly Counted[]> {
+  /**
+   * Leaves out the blobs that the bucket keeps, because they need no copies. A condemned blob counts as found, so that
+   * it is copied back to the disks, which saves it.
+   */
+  async #notInBucket(lacking: readonly CountedBlob[]): Promise<readonly CountedBlob[]> {
     const bucket = this.#dependencies.bucket();
     if (bucket === null || lacking.length === 0) return lacking;
     const presences = await bucket.use(lacking.map(({ name }) => name));
@@ -285,7 +311,7 @@ export class ClusterStore {
     });
   }
 
-  /** @returns whether the blob exists */
+  /** Copies a blob to this node, and returns whether it exists. */
   async #fetchHere(name: BlobName): Promise<boolean> {
     const { local } = this.#dependencies;
     const [remote] = await Promise.allSettled([this.#remote.fetch(name)]);
@@ -320,7 +346,7 @@ export class ClusterStore {
     }
   }
 
-  async *#counting<Bytes>(stream: AsyncIterable<Bytes>): AsyncGenerator<Bytes, void> {
+  async *#countAsActive<Bytes>(stream: AsyncIterable<Bytes>): AsyncGenerator<Bytes, void> {
     this.#active += 1;
     try {
       yield* stream;

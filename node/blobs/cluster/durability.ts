@@ -27,8 +27,8 @@ export interface DurabilityOptions {
 const POLL_MS = 50;
 
 /**
- * The rule for every write: it is acknowledged only when the required number of members that stay in the cluster have
- * stored it.
+ * Enforces the rule for every write: it is acknowledged only when the required number of members that stay in the
+ * cluster have stored it.
  */
 export class Durability {
   readonly #dependencies: DurabilityDependencies;
@@ -40,7 +40,7 @@ export class Durability {
     this.#options = options;
   }
 
-  /** The copies that were sent for writes since the start. */
+  /** The number of copies that were sent for writes since the start. */
   get copied(): number {
     return this.#copied;
   }
@@ -51,7 +51,11 @@ export class Durability {
     return holders.accepting().length >= holders.requiredCopies();
   }
 
-  /** Waits briefly, because a node that has just started is still connecting. @throws Fault `peerUnreachable` */
+  /**
+   * Checks that enough members are connected for a write. The call waits briefly for them, because a node that has just
+   * started is still connecting.
+   * @throws Fault `peerUnreachable`
+   */
   async expectWritable(): Promise<void> {
     const { holders, sleep } = this.#dependencies;
     for (let waited = 0; !this.isWritable && waited < this.#options.limits.holdersWaitMs; waited += POLL_MS) {
@@ -61,10 +65,11 @@ export class Durability {
   }
 
   /**
-   * Gives blobs that this node has stored to the members that rank highest for each, and to the next ones if these fail.
+   * Sends blobs that this node has stored to the members that rank highest for each, and to the next ones if these
+   * fail.
    * @param send resolves once the member has stored the blobs
-   * @param spread `withSpare`: each blob gets one more copy, so all its holders have it even if this node is not one. The
-   *   surplus copy is left to the next review of all blobs
+   * @param spread `withSpare`: each blob gets one more copy, so all its holders have it even if this node is not one.
+   *   The surplus copy is left to the next review of all blobs
    * @returns the least number of copies of any blob, without the spare one
    * @throws as `expectCopies`
    */
@@ -78,7 +83,8 @@ export class Durability {
     const spare = spread === 'withSpare' ? 1 : 0;
     const accepting = holders.accepting();
     const rank = accepting.length > 1 ? holderRanking(accepting) : () => accepting;
-    // Members may begin to leave meanwhile, this node too. That lowers the required number, so their copies do not count.
+    // Members, including this node, may begin to leave meanwhile. That lowers the required number, so their copies must
+    // not count.
     const staying = (at: readonly NodeId[]): number => at.filter((id) => holders.stays(id)).length;
     const plans = blobs.map((blob) => {
       const ranked = rank(blob.name);
@@ -117,9 +123,10 @@ export class Durability {
   }
 
   /**
+   * Checks that a write has the required number of copies.
    * @param failures the errors of the members that did not store a copy
-   * @throws Fault `peerUnreachable` if these are too few copies; `diskFull` if the reason is that all others are full;
-   *   `bucketUnavailable` if one of them has no room until the bucket works
+   * @throws Fault `peerUnreachable` if there are too few copies; `diskFull` if the reason is that all other members are
+   *   full; `bucketUnavailable` if one of them has no room until the bucket works
    */
   expectCopies(copies: number, failures: readonly unknown[]): void {
     const { holders } = this.#dependencies;
@@ -141,12 +148,15 @@ function isFull(error: unknown): boolean {
   return error instanceof Rejection && (error.code === 'storageFull' || error.code === 'tooLarge');
 }
 
-/** The minimum copy count of the blobs here. While this node is down, others use it to prove a blob absent. */
+/**
+ * Tracks the lowest number of copies of any blob on this node. While this node is down, the other members use that
+ * number to prove a blob absent.
+ */
 export class CopyCount {
   #least = Number.POSITIVE_INFINITY;
   #leastSinceReview = Number.POSITIVE_INFINITY;
 
-  /** Of the blobs that were acknowledged, and that no member has evicted. */
+  /** The lowest number of copies among the blobs that were acknowledged, and that no member has evicted. */
   get least(): number {
     return this.#least;
   }
@@ -160,7 +170,7 @@ export class CopyCount {
     this.#leastSinceReview = Number.POSITIVE_INFINITY;
   }
 
-  /** The review has found at least this many copies of every blob. */
+  /** Records that the review has found at least this many copies of every blob. */
   endReview(copies: number): void {
     this.#least = Math.max(this.#least, Math.min(copies, this.#leastSinceReview));
   }

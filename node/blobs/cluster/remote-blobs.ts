@@ -16,7 +16,7 @@ export interface RemoteBlobsDependencies {
   readonly local: Pick<LocalStore, 'openIfHere' | 'put'>;
   readonly peers: Pick<Peers, 'read' | 'report'>;
   readonly holders: Pick<Holders, 'reachable' | 'mayBeElsewhere' | 'view' | 'hasView'>;
-  /** Null unless this node knows that the cluster has a bucket. Its callers look there after a search. */
+  /** Returns the bucket, or null unless this node knows that the cluster has one. Callers look there after a search. */
   readonly bucket: () => Pick<Bucket, 'open'> | null;
   readonly logger: Logger;
   /** Called for a member that says that it is leaving. Others may already acknowledge fewer copies because of that. */
@@ -35,7 +35,7 @@ interface Found {
 }
 
 /**
- * The blobs of other members. Misses are not cached: a blob can be put at another member at any time, and must be
+ * Reads the blobs of other members. Misses are not cached: a blob can be put at another member at any time, and must be
  * readable here once that is acknowledged.
  */
 export class RemoteBlobs {
@@ -47,20 +47,26 @@ export class RemoteBlobs {
     this.#options = options;
   }
 
-  /** @throws as `ClusterStore.read` */
+  /**
+   * Opens a blob at another member.
+   * @throws as `ClusterStore.read`
+   */
   async read(name: BlobName, range: ByteRange): Promise<OpenBlob> {
     const found = await this.#search(name, range);
     if (found === null) throw new Rejection('notFound', `no member has the blob ${formatName(name)}`);
     const { size } = found.blob;
     const part = clampRange(range, size);
     const isWhole = part.start === 0 && part.end === size;
-    const sent = this.#follow(name, part, found);
+    const sent = this.#streamWithFailover(name, part, found);
     const bucket = this.#dependencies.bucket();
     const stream = bucket === null ? sent : continuedFrom(bucket, { name, ...part }, sent);
     return { size, stream: isWhole ? verified(stream, name, async () => {}) : stream };
   }
 
-  /** Null when no member has the blob. @throws Fault as `ClusterStore.read` */
+  /**
+   * Returns the size of a blob, or null if no member has it.
+   * @throws Fault as `ClusterStore.read`
+   */
   async stat(name: BlobName): Promise<{ readonly size: number } | null> {
     const found = await this.#search(name, { start: 0, end: 0 });
     if (found === null) return null;
@@ -68,7 +74,10 @@ export class RemoteBlobs {
     return { size: found.blob.size };
   }
 
-  /** Copies a blob from other members to this node. @returns whether it exists @throws Fault as `ClusterStore.read` */
+  /**
+   * Copies a blob from other members to this node, and returns whether it exists.
+   * @throws Fault as `ClusterStore.read`
+   */
   async fetch(name: BlobName): Promise<boolean> {
     const { local, logger } = this.#dependencies;
     for (let damaged = 0; ;) {
@@ -76,7 +85,10 @@ export class RemoteBlobs {
       if (found === null) return false;
       const { size } = found.blob;
       try {
-        await local.put(name, this.#follow(name, { start: 0, end: size }, found), { size, keepUntil: null });
+        await local.put(name, this.#streamWithFailover(name, { start: 0, end: size }, found), {
+          size,
+          keepUntil: null,
+        });
         return true;
       } catch (error) {
         // The member has set its damaged copy aside, so another one is asked next.
@@ -86,24 +98,29 @@ export class RemoteBlobs {
     }
   }
 
-  /** The members that should have the blob first, then all others. */
+  /** Returns the reachable members, beginning with those that should have the blob. */
   #candidates(name: BlobName): NodeId[] {
     return [...rankHolders(name, this.#dependencies.holders.reachable())];
   }
 
-  /** Null only if the blob is certainly absent. @throws Fault as `ClusterStore.read` */
+  /**
+   * Searches all members for a blob. Returns null only if it is certainly absent.
+   * @throws Fault as `ClusterStore.read`
+   */
   async #search(name: BlobName, range: ByteRange): Promise<Found | null> {
     return (await this.#find(name, range, this.#candidates(name))) ?? (await this.#searchAgain(name, range));
   }
 
   /**
-   * During the first search, the blob may have moved to this node or to a member that was already asked. It is pinned
-   * there, so it cannot escape a second one. It may also be on a member that only the others know yet.
+   * Searches a second time, because the blob may have moved during the first search, to this node or to a member that
+   * was already asked. A blob that has moved is pinned, so it cannot escape again. The blob may also be on a member
+   * that only the others know yet.
    */
   async #searchAgain(name: BlobName, range: ByteRange): Promise<Found | null> {
     const { local, peers, holders, bucket, onLeaving } = this.#dependencies;
     const view = holders.view();
     const asked = holders.reachable();
+    // A member that fails to answer counts as null, which prevents the conclusion below that the blob is absent.
     const answers = await Promise.all(asked.map((id) => peers.report(id, view, [name]).catch(() => null)));
     for (const id of asked.filter((_, at) => answers[at]?.leaving)) onLeaving(id);
     const having = asked.filter((_, at) => answers[at]?.found[0] === 'here');
@@ -122,7 +139,10 @@ export class RemoteBlobs {
     throw new Fault('blobUnavailable', detail);
   }
 
-  /** @param candidates the members that have not been asked yet; this call removes those that it asks */
+  /**
+   * Opens the blob at the first candidate that has it, or returns null if none has.
+   * @param candidates the members that have not been asked yet; this call removes those that it asks
+   */
   async #find(name: BlobName, range: ByteRange, candidates: NodeId[]): Promise<Found | null> {
     const { peers } = this.#dependencies;
     let trouble: Fault | null = null;
@@ -141,9 +161,10 @@ export class RemoteBlobs {
   }
 
   /**
-   * Continues at another member when the sender fails; members that were asked before are asked once more at the end.
+   * Streams a range, and continues at another member if the sender fails. When no candidate is left, all members are
+   * searched once more.
    */
-  async *#follow(
+  async *#streamWithFailover(
     name: BlobName,
     { start, end }: ByteRange,
     first: Found,
@@ -177,7 +198,10 @@ export class RemoteBlobs {
   }
 }
 
-/** A blob in the bucket may be on one disk only, so no other member can continue when its sender fails. */
+/**
+ * Forwards a stream, and reads the rest from the bucket if it fails. A blob in the bucket may be on only one disk, so
+ * that no other member can continue.
+ */
 async function* continuedFrom(
   bucket: Pick<Bucket, 'open'>,
   { name, start, end }: ByteRange & { readonly name: BlobName },

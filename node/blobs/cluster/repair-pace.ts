@@ -6,15 +6,16 @@ export interface RepairPaceDependencies {
   readonly clock: () => number;
   /** The number of client puts and reads in progress. */
   readonly active: () => number;
-  /** Ends a pause. */
+  /** The signal that ends a pause early. */
   readonly signal: AbortSignal;
 }
 
 type PaceLimits = Pick<BlobLimits, 'repairYieldFactor' | 'repairYieldMs'>;
 
 /**
- * Lets repair use all that the disks and the network allow, and a part of the time while clients use this node. A copy
- * that meets clients is followed by a pause in proportion to its duration, so no rate needs to be configured.
+ * Lets repair run as fast as the disks and the network allow, but for only a part of the time while clients use this
+ * node. A copy that overlaps with client requests is followed by a pause in proportion to its duration, so no rate
+ * needs to be configured.
  *
  * Consensus needs no pause: copies have their own thread and connections, and are synced in small steps, like uploads.
  */
@@ -28,7 +29,10 @@ export class RepairPace {
     this.#limits = limits;
   }
 
-  /** @param copy returns whether it succeeded. A failure may have only waited for a member, so it causes no pause */
+  /**
+   * Waits for the end of the current pause, and runs a copy.
+   * @param copy returns whether it succeeded. A failed copy may only have waited for a member, so it causes no pause
+   */
   async run(copy: () => Promise<boolean>): Promise<boolean> {
     const { clock, active, signal } = this.#dependencies;
     while (clock() < this.#resumeAt && !signal.aborted) await sleepOrAbort(this.#resumeAt - clock(), { signal });

@@ -33,7 +33,7 @@ export interface RepairDependencies {
   readonly now: () => number;
   /** The number of client puts and reads in progress. */
   readonly active: () => number;
-  /** Copies a blob to this node; false when no member has it. */
+  /** Copies a blob to this node. Returns false if no member has it. */
   readonly fetch: (name: BlobName) => Promise<boolean>;
   /** Called for a member that has refused a copy because it is leaving. */
   readonly onLeaving: (id: NodeId) => void;
@@ -46,11 +46,14 @@ export interface RepairOptions {
 
 interface PlacedBlob {
   readonly blob: IndexedBlob;
-  /** The members that should hold it. */
+  /** The members that should hold the blob. */
   readonly at: readonly NodeId[];
 }
 
-/** The outputs of each job are kept until another time. Copies may stay this much longer, so that they share a batch. */
+/**
+ * The outputs of each job have a different retention. Copies may be kept up to this much longer, so that they can share
+ * a batch.
+ */
 const KEPT_ALIKE_MS = 60_000;
 
 /** The time between two reviews of misplaced blobs, as a multiple of `reviewDelayMs`. */
@@ -76,13 +79,16 @@ export class Repair {
   readonly #noted = new Map<string, BlobName>();
   readonly #lost = new Map<string, BlobName>();
   readonly #stopping = new AbortController();
-  #all: 'wanted' | 'done' = 'wanted';
-  #seen = '';
+  #fullReview: 'wanted' | 'done' = 'wanted';
+  #seenFingerprint = '';
   #wake: () => void = () => {};
   #isWoken = false;
-  /** By the monotonic clock. While puts continue, their misplaced blobs are gathered until then. */
+  /**
+   * The time of the next review of noted blobs, by the monotonic clock. While puts continue, their misplaced blobs are
+   * collected until then.
+   */
   #nextNotedAt = 0;
-  /** By the monotonic clock; see `reviewAgainMs`. */
+  /** The time at which the review after a loss is repeated, by the monotonic clock: see `reviewAgainMs`. */
   #againAt = Number.POSITIVE_INFINITY;
   #notedTimer: NodeJS.Timeout | null = null;
   #repaired = 0;
@@ -106,14 +112,14 @@ export class Repair {
     };
   }
 
-  /** The members may have changed; if so, all blobs are reviewed. */
+  /** Reports that the members may have changed. If they have, all blobs are reviewed. */
   membersChanged(): void {
     this.#wakeUp();
   }
 
   /** Schedules an early review of a blob whose copies are not where they should be. */
   note(name: BlobName): void {
-    if (this.#noted.size >= this.#options.limits.noted) this.#all = 'wanted';
+    if (this.#noted.size >= this.#options.limits.noted) this.#fullReview = 'wanted';
     else this.#noted.set(formatName(name), name);
     const pauseMs = this.#nextNotedAt - this.#dependencies.clock();
     if (pauseMs <= 0) return this.#wakeUp();
@@ -140,13 +146,13 @@ export class Repair {
       if (this.#isStopped()) return;
       const { clock, holders, count, logger } = this.#dependencies;
       const members = holders.fingerprint();
-      const isDue = members !== this.#seen || clock() - reviewedAt >= limits.reviewEveryMs;
+      const isDue = members !== this.#seenFingerprint || clock() - reviewedAt >= limits.reviewEveryMs;
       const isLacking = count.least < Math.min(holders.requiredCopies(), holders.all().length);
       const isRepeated = clock() >= this.#againAt;
-      if (isDue || isLacking || isRepeated) this.#all = 'wanted';
+      if (isDue || isLacking || isRepeated) this.#fullReview = 'wanted';
       if (isLacking) this.#againAt = clock() + limits.reviewAgainMs;
       else if (isRepeated) this.#againAt = Number.POSITIVE_INFINITY;
-      this.#seen = members;
+      this.#seenFingerprint = members;
       try {
         const removed = this.#removed;
         const isComplete = await this.#runRound();
@@ -162,8 +168,8 @@ export class Repair {
   }
 
   /**
-   * For a leaving node, which is no longer a holder: gives its blobs to the members that are.
-   * @param until when to stop, by the monotonic clock
+   * Copies the blobs of this node, which is leaving and no longer a holder, to their holders.
+   * @param until the deadline, by the monotonic clock
    * @returns the number of blobs that are not where they should be
    */
   async handOver(until: number): Promise<number> {
@@ -209,12 +215,12 @@ export class Repair {
     this.#isWoken = false;
   }
 
-  /** @returns whether nothing is left to do */
+  /** Restores lost blobs and reviews those that are due. Returns true if nothing is left to do. */
   async #runRound(): Promise<boolean> {
     const { local } = this.#dependencies;
     const lost = await this.#restoreLost();
-    if (this.#all === 'wanted') {
-      this.#all = 'done';
+    if (this.#fullReview === 'wanted') {
+      this.#fullReview = 'done';
       this.#noted.clear();
       return (await this.#reviewAll()) && lost;
     }
@@ -246,15 +252,18 @@ export class Repair {
       missing += (await this.#review(batch)).length;
     }
     this.#missing = missing;
-    if (missing > 0) this.#all = 'wanted';
+    if (missing > 0) this.#fullReview = 'wanted';
     else if (!this.#isStopped()) count.endReview(required);
     return missing === 0;
   }
 
-  /** @returns the blobs that still lack a copy that could be made or is required */
+  /**
+   * Sends the copies that holders lack, and removes surplus copies from this node.
+   * @returns the blobs that still lack a copy that could be made or is required
+   */
   async #review(reviewed: readonly IndexedBlob[]): Promise<readonly BlobName[]> {
     const { self, holders, bucket } = this.#dependencies;
-    // What the bucket keeps needs no copies on disks.
+    // A blob that the bucket keeps needs no copies on disks.
     const covered = await bucket()?.covers(reviewed);
     const blobs = covered === undefined ? reviewed : reviewed.filter((_, at) => covered[at] !== true);
     const all = holders.all();
@@ -282,7 +291,7 @@ export class Repair {
     });
     const batches = [...alike.values()].flatMap((copies) => [...inBatches(copies, ({ blob }) => blob.size)]);
     const transfer = async (copies: readonly Copy[]): Promise<void> => {
-      const isCopied = await this.#pace.run(() => this.#transfer(copies));
+      const isCopied = await this.#pace.run(() => this.#sendCopies(copies));
       if (!isCopied) for (const { blob } of copies) incomplete.add(blob.name);
     };
     const { repairBatchesAtOnce } = this.#options.limits;
@@ -295,8 +304,7 @@ export class Repair {
   }
 
   /**
-   * The answer of each member for the blobs that it should hold. Members that cannot be asked are missing from the
-   * result.
+   * Asks each member about the blobs that it should hold. Members that cannot be asked are absent from the result.
    * @param keepMs how long the members must keep the blobs that they have
    */
   async #queryHoldings(
@@ -326,13 +334,19 @@ export class Repair {
     return answers;
   }
 
-  /** Whether a member that is full should evict for this blob. Other blobs would only displace each other in turn. */
+  /**
+   * Returns whether a full member should evict for this blob. Blobs that are not needed would only displace each other
+   * in turn.
+   */
   async #isWorthRoom(blob: IndexedBlob): Promise<boolean> {
     const { holders, local } = this.#dependencies;
     return holders.selfLeaves || (await local.areNeeded([blob])).includes(true);
   }
 
-  /** A member that has its copy from another put does not know the retention of this one, and the bucket must learn it. */
+  /**
+   * Returns whether a leaving node must send the blob even to a member that has it. That member's copy may come from
+   * another put, without this copy's retention, which the bucket must learn.
+   */
   #handsOverRetention({ lastUse }: IndexedBlob): boolean {
     const { holders, bucket, now } = this.#dependencies;
     return holders.selfLeaves && bucket() !== null && lastUse > now();
@@ -347,8 +361,11 @@ export class Repair {
     return blob.size <= this.#options.limits.shortBytes;
   }
 
-  /** @param copies a large blob, or small ones that the same member keeps alike @returns whether it has them all */
-  async #transfer(copies: readonly Copy[]): Promise<boolean> {
+  /**
+   * Sends copies to one member, and returns whether it has received them all.
+   * @param copies one large blob, or small blobs with the same project and a similar retention
+   */
+  async #sendCopies(copies: readonly Copy[]): Promise<boolean> {
     const { local, peers, logger } = this.#dependencies;
     const [first] = copies;
     if (first === undefined || this.#isStopped()) return false;
@@ -381,8 +398,9 @@ export class Repair {
     if (holders.selfLeaves) return;
     const { surplusAfterMs, keepMs } = this.#options.limits;
     const idle = surplus.filter(({ blob }) => now() - blob.lastUse >= surplusAfterMs);
-    // These must be kept until later and were not used since. The holders keep them.
-    // With a bucket they stay, because only this copy may have the retention that the bucket has yet to learn.
+    // A blob whose last use lies in the future has a retention and was not used since it was stored. Its holders keep
+    // it. With a bucket the copy stays, because it may be the only one with a retention that the bucket has yet to
+    // learn.
     const kept = bucket() === null ? surplus.filter(({ blob }) => blob.lastUse > now()) : [];
     const spare = await this.#spareAmong(idle);
     const unused = [...kept, ...idle.filter((placed) => !spare.has(placed))];
@@ -394,7 +412,10 @@ export class Repair {
     await Promise.all(removals);
   }
 
-  /** A small copy lets this node answer cache hits alone. It stays only if an eviction could free its space. */
+  /**
+   * Returns the surplus copies that stay as spares. A small copy lets this node answer cache hits alone, but it stays
+   * only if an eviction could free its space.
+   */
   async #spareAmong(surplus: readonly PlacedBlob[]): Promise<ReadonlySet<PlacedBlob>> {
     const small = surplus.filter(({ blob }) => blob.size <= this.#options.limits.spareCopyBytes);
     if (small.length === 0) return new Set();
@@ -403,8 +424,9 @@ export class Repair {
   }
 
   /**
-   * Whether each blob may be evicted: each other member that should hold it has a copy, or is nearly full. That member has
-   * probably just evicted the same old blobs, and keeping them here would fill the store with single copies.
+   * Returns for each blob whether it may be evicted, which requires that each of its other holders has a copy or is
+   * nearly full. A nearly full member has probably just evicted the same old blobs, and keeping them here would fill
+   * the store with single copies.
    */
   async mayEvict(names: readonly BlobName[]): Promise<readonly boolean[]> {
     const { self, holders, peers } = this.#dependencies;
@@ -413,6 +435,7 @@ export class Repair {
     const staying = new Set<BlobName>();
     const asking = [...new Set(wanted.flat())].map(async (id) => {
       const theirs = names.filter((_, at) => wanted[at]?.includes(id));
+      // A member that fails to answer counts as having no copy, so its blobs are not evicted.
       const answer = await peers.have(id, theirs, 0).catch(() => null);
       if (answer?.nearlyFull === true) return;
       for (const [at, name] of theirs.entries()) if ((answer?.found[at] ?? 'none') === 'none') staying.add(name);
@@ -421,7 +444,7 @@ export class Repair {
     return names.map((name) => !staying.has(name));
   }
 
-  /** @returns whether no lost blob is left that could be restored */
+  /** Fetches the lost blobs again. Returns true if none is left that could be restored. */
   async #restoreLost(): Promise<boolean> {
     const { self, local, holders, fetch, logger } = this.#dependencies;
     const all = holders.all();

@@ -28,8 +28,8 @@ const SINGLE_READS_AT_ONCE = 16;
 const NOTHING = new Uint8Array(0);
 
 /**
- * Reads batches of small blobs with one request to each member that should have some, and then from the packs in
- * the bucket. What that leaves, for example because a member has an earlier version, is read one by one.
+ * Reads batches of small blobs with one request to each member that should have some, and then from the packs in the
+ * bucket. Blobs that are still missing, for example because a member runs an earlier version, are read one by one.
  */
 export class SmallReads {
   readonly #dependencies: SmallReadsDependencies;
@@ -39,12 +39,12 @@ export class SmallReads {
     this.#dependencies = dependencies;
   }
 
-  /** Blobs that other members have sent in batches. */
+  /** The number of blobs that other members have sent in batches. */
   get readElsewhere(): number {
     return this.#readElsewhere;
   }
 
-  /** As `TreeBlobs.readMany`. */
+  /** Returns the verified bytes of the blobs: see `TreeBlobs.readMany`. */
   async read(digests: readonly Digest[]): Promise<readonly Uint8Array[]> {
     const all = await this.#readFromDisks(digests);
     await this.#askBucket(all.filter(isMissing));
@@ -54,7 +54,7 @@ export class SmallReads {
     return all.map(({ bytes }) => bytes ?? NOTHING);
   }
 
-  /** Like `read`, but null for each blob that would have to be read singly. */
+  /** Reads as `read` does, but returns null for each blob that would have to be read singly. */
   async readFound(digests: readonly Digest[]): Promise<readonly (Uint8Array | null)[]> {
     const all = await this.#readFromDisks(digests);
     await this.#askBucket(all.filter(isMissing)).catch(nullIfBucketFails);
@@ -86,10 +86,8 @@ export class SmallReads {
       const asking = [...Map.groupBy(left, ({ ranked }) => ranked[rank])].map(async ([member, some]) => {
         if (member === undefined || failed.has(member)) return;
         try {
-          await this.#ask(
-            member,
-            some.map(({ wanted }) => wanted),
-          );
+          const asked = some.map(({ wanted }) => wanted);
+          await this.#ask(member, asked);
         } catch (error) {
           if (!(error instanceof Fault || error instanceof Rejection)) throw error;
           failed.add(member);

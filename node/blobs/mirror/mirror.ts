@@ -44,7 +44,10 @@ interface Fetch {
 }
 
 const NOTHING: ByteRange = { start: 0, end: 0 };
-/** What other members ask for has one share of the fetches. If it is used up, they fetch it themselves. */
+/**
+ * The holder of the one share of the fetches that all requests of other members use. If that share is used up, they
+ * fetch the content themselves.
+ */
 const OTHER_MEMBERS = '*members';
 
 /** Fetches content of other registries into the blobs of the cluster, about once for all members. */
@@ -103,7 +106,7 @@ export class Mirror implements RegistryMirror {
   }
 
   /**
-   * Content that this node is fetching or has fetched. The size is 0 if the registry did not name it.
+   * Opens content that this node is fetching or has fetched. The size is 0 if the registry did not announce it.
    * @throws as `LocalStore.open`, also until the registry has answered
    */
   async openHere(content: MirroredContent, range: ByteRange): Promise<OpenBlob> {
@@ -131,7 +134,10 @@ export class Mirror implements RegistryMirror {
     return size;
   }
 
-  /** @param onFetcher called with each member that is tried */
+  /**
+   * Has the content fetched by one member after another, until one succeeds.
+   * @param onFetcher called with each member that is tried
+   */
   async #provide(content: MirroredContent, project: string, onFetcher: (id: NodeId) => void): Promise<void> {
     const { self, peers, clock, logger } = this.#dependencies;
     const { registry } = content.repository;
@@ -158,15 +164,18 @@ export class Mirror implements RegistryMirror {
     await this.#fetchOnce(content, project);
   }
 
-  /** Fetches content to this node because another member has asked for it. @throws as `provide` */
+  /**
+   * Fetches content to this node because another member has asked for it.
+   * @throws as `provide`
+   */
   async fetchForMember(content: MirroredContent, project = NO_PROJECT): Promise<void> {
     await this.#fetchOnce(content, project, OTHER_MEMBERS);
   }
 
   /**
-   * Fetches content to this node, once for all that wait for it.
-   * @param project that the content is charged to
-   * @param holder whose share of the fetches it uses
+   * Fetches content to this node, once for all callers that wait for it.
+   * @param project the project that the content is charged to
+   * @param holder the holder whose share of the fetches is used
    */
   async #fetchOnce(content: MirroredContent, project: string, holder = project): Promise<void> {
     const key = fetchKey(content);
@@ -187,11 +196,11 @@ export class Mirror implements RegistryMirror {
     const { repository, kind, name } = content;
     const { mirrorFetchMs, blobBytes } = this.#limits;
     this.#client.expectMirrored(repository.registry);
-    // It may have arrived since the caller looked for it.
+    // The content may have arrived since the caller looked for it.
     if (await this.#isStored(content)) return;
     const digest = formatName(name);
     this.#dependencies.logger.info({ ...repository, [kind]: digest }, 'fetching from a registry');
-    // Also ends the answer if it cannot be stored, for example because the disk is full.
+    // This controller also ends the answer if it cannot be stored, for example because the disk is full.
     const ended = new AbortController();
     const signal = AbortSignal.any([ended.signal, AbortSignal.timeout(mirrorFetchMs)]);
     const maxBytes = kind === 'manifest' ? LIMITS.manifestBytes : blobBytes;
@@ -215,8 +224,8 @@ export class Mirror implements RegistryMirror {
   }
 
   /**
-   * Who should fetch it, in this order. All members choose the same ones, so that they wait for one download when they need
-   * the content at the same time.
+   * Returns the members that should fetch the content, in the order in which to try them. All members choose the same
+   * ones, so that they wait for one download when they need the content at the same time.
    */
   #membersFor({ name, repository }: MirroredContent): readonly NodeId[] {
     const { self, holders, clock } = this.#dependencies;
@@ -224,17 +233,23 @@ export class Mirror implements RegistryMirror {
     const reachable = new Set([self, ...holders.reachable()]);
     const ranked = rankHolders(name, holders.all()).filter((id) => reachable.has(id));
     const eligible = ranked.filter((id) => (this.#avoided.get(`${repository.registry} ${id}`) ?? 0) <= now);
-    // If no member could fetch it, the registry has probably failed.
+    // If no member could fetch from the registry, the registry itself has probably failed.
     return eligible.length === 0 ? ranked.slice(0, 1) : eligible.slice(0, this.#limits.mirrorMembers);
   }
 }
 
-/** Another repository with the same content may have other answers. */
+/**
+ * Returns the key of a fetch. It includes the repository, because another one may answer differently for the same
+ * content.
+ */
 function fetchKey({ repository, kind, name }: MirroredContent): string {
   return `${repository.registry}/${repository.path} ${kind} ${formatName(name)}`;
 }
 
-/** Not that of the member, which may be of an earlier version or not mirror the registry. */
+/**
+ * Returns whether the error is the registry's answer, and not that of a member which runs an earlier version or does
+ * not mirror the registry.
+ */
 function isRegistryResponse(error: unknown): boolean {
   return error instanceof Rejection && (error.code === 'notFound' || error.code === 'forbidden');
 }
@@ -252,7 +267,9 @@ function isBusy(error: unknown): boolean {
  * none of them delays the fetch or costs memory.
  */
 class FetchProgress {
-  /** Null until the registry has answered. Its size is null if the registry did not name one. */
+  /**
+   * What the registry has announced, or null until it has answered. The size is null if the registry did not name one.
+   */
   announced: { readonly size: number | null } | null = null;
   #file: WrittenFile = { path: '', size: 0 };
   #isOver = false;
@@ -270,8 +287,9 @@ class FetchProgress {
   }
 
   /**
-   * The start of the range while it is written. It ends when the file is gone, and always before the last byte of the blob:
-   * that must be read from the store, so that content with a wrong hash never arrives complete.
+   * Streams the start of the range while the file is written. The stream ends when the file is gone, and always before
+   * the last byte of the blob. That byte must be read from the store, so that content with a wrong hash never arrives
+   * complete.
    */
   async *read(disk: Disk, range: ByteRange, limits: BlobLimits): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     let start = range.start;

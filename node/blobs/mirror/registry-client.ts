@@ -12,9 +12,9 @@ export interface RegistryClientOptions {
   readonly stallMs: number;
 }
 
-interface Wanted {
+interface RegistryRequest {
   readonly method: 'GET' | 'HEAD';
-  /** Below the repository: `manifests/12`, `blobs/sha256:…`. */
+  /** The path below the repository, such as `manifests/12` or `blobs/sha256:…`. */
   readonly path: string;
   readonly signal: AbortSignal;
 }
@@ -30,8 +30,8 @@ const ACCEPTED = [
 const PATH = /^(?:[a-z0-9]+(?:[._-]+[a-z0-9]+)*\/)+(?:manifests|blobs)\/[A-Za-z0-9_][A-Za-z0-9_.:-]*$/;
 
 /**
- * Reads from other registries, without credentials. Only those that are mirrored are used. They name further hosts, for
- * tokens and for redirects: these must be on the internet, unless they are mirrored too.
+ * Reads from the mirrored registries, without credentials. A registry may name further hosts for tokens and redirects.
+ * Those hosts must be on the internet, unless they are mirrored too.
  */
 export class RegistryClient {
   readonly #registries: ReadonlyMap<string, MirroredRegistry>;
@@ -45,7 +45,10 @@ export class RegistryClient {
     this.#tokens = new RegistryTokens({ http: this.#http, clock });
   }
 
-  /** @throws Rejection `notSupported` */
+  /**
+   * Returns the registry with this name, which must be mirrored.
+   * @throws Rejection `notSupported`
+   */
   expectMirrored(registry: string): MirroredRegistry {
     const known = this.#registries.get(registry);
     if (known !== undefined) return known;
@@ -56,7 +59,7 @@ export class RegistryClient {
    * Returns an answer with the status 200.
    * @throws Rejection `notSupported`, `notFound`, `forbidden`; Fault `peerUnreachable`
    */
-  async read(repository: MirroredRepository, { path, method, signal }: Wanted): Promise<HttpAnswer> {
+  async read(repository: MirroredRepository, { path, method, signal }: RegistryRequest): Promise<HttpAnswer> {
     const { registry } = repository;
     const { origin } = this.expectMirrored(registry);
     const full = `${repository.path}/${path}`;
@@ -94,10 +97,10 @@ const ANSWER_BYTES = 64 * 1024;
 const TOKENS_MAX = 1000;
 /** The specification's lifetime of a token that comes without one. */
 const DEFAULT_LIFETIME_S = 60;
-/** The rest of its lifetime is left for the request to reach the registry. */
+/** The fraction of its lifetime for which a token is used. The rest is left for a request to reach the registry. */
 const USED_PART = 0.8;
 
-/** It is sent in a header. */
+/** A token is sent in a header, so it may contain only visible ASCII characters. */
 const token = z.string().regex(/^[\x21-\x7e]+$/);
 const granted = z.object({
   token: token.optional().catch(undefined),
@@ -114,7 +117,7 @@ class RegistryTokens {
     this.#dependencies = dependencies;
   }
 
-  /** Null when there is none, or it is about to expire. */
+  /** Returns the cached token, or null if there is none or it is about to expire. */
   find(repository: MirroredRepository): string | null {
     const known = this.#tokens.get(tokenKey(repository));
     return known !== undefined && this.#dependencies.clock() < known.usedUntil ? known.token : null;
@@ -125,6 +128,7 @@ class RegistryTokens {
   }
 
   /**
+   * Requests a token from the service that the challenge names, and caches it.
    * @param challenge an answer of the registry with the status 401
    * @throws as `toRegistryError`
    */
@@ -145,15 +149,15 @@ class RegistryTokens {
 }
 
 /**
- * Discards an answer and returns its error: Rejection `notFound` or `forbidden`, or Fault `peerUnreachable` only if
- * the registry has failed, because tags are then taken from memory.
+ * Discards an answer and returns its error, which is Rejection `notFound` or `forbidden` unless the registry has
+ * failed. Only a failure becomes Fault `peerUnreachable`, because callers then fall back to remembered tags.
  */
 function toRegistryError(answer: HttpAnswer, subject: string): Error {
   answer.discard();
   const { status } = answer;
   const detail = `${answer.summary} ${subject}`;
   if (status === 404 || status === 410) return new Rejection('notFound', detail);
-  // Registries answer with 401 also for what does not exist.
+  // Registries also answer with 401 for content that does not exist.
   if (status >= 400 && !answer.isTemporaryFailure) return new Rejection('forbidden', detail);
   return new Fault('peerUnreachable', detail);
 }
@@ -166,7 +170,7 @@ function tokenUrl({ path }: MirroredRepository, { url: from, headers }: HttpAnsw
   const [, text = ''] = /(?:^|,\s*)Bearer\s+(.*)$/i.exec(headers['www-authenticate'] ?? '') ?? [];
   const fields = new Map<string, string>();
   for (const [, name = '', quoted, plain = ''] of text.matchAll(/\b([a-z_]+)=(?:"([^"]*)"|([^\s,]*))/gi)) {
-    // Later ones belong to other challenges.
+    // A later field with the same name belongs to another challenge.
     fields.getOrInsert(name.toLowerCase(), quoted ?? plain);
   }
   const realm = fields.get('realm');
@@ -182,6 +186,7 @@ function grantIn(bytes: Buffer): z.output<typeof granted> | null {
   try {
     return granted.parse(parseJson(bytes.toString()));
   } catch {
+    // The caller reports a malformed answer as one without a token.
     return null;
   }
 }

@@ -30,7 +30,7 @@ export class BulkConnections {
     this.#limits = limits;
   }
 
-  /** Whether this is a bulk connection, which never carries control streams. */
+  /** Returns whether this is a bulk connection, which never carries control streams. */
   holds(connection: Connection): boolean {
     return this.#known.has(connection);
   }
@@ -40,9 +40,12 @@ export class BulkConnections {
     this.#known.add(connection);
   }
 
-  /** @throws Fault `overloaded`, `peerUnreachable` */
+  /**
+   * Returns a connection to the peer for one stream. The caller must release the lease.
+   * @throws Fault `overloaded`, `peerUnreachable`
+   */
   async lease(peer: PeerId, control: Connection, signal: AbortSignal): Promise<BulkLease> {
-    const bulk = this.#of(peer, control);
+    const bulk = this.#connectionTo(peer, control);
     if (bulk.streams >= this.#limits.openStreamsPerPeer) throw new Fault('overloaded', 'too many streams to this peer');
     bulk.streams += 1;
     if (bulk.idle !== null) clearTimeout(bulk.idle);
@@ -67,7 +70,7 @@ export class BulkConnections {
     );
   }
 
-  #of(peer: PeerId, control: Connection): Bulk {
+  #connectionTo(peer: PeerId, control: Connection): Bulk {
     const key = peer.toString();
     const known = this.#bulks.get(key);
     if (known !== undefined) return known;

@@ -33,7 +33,7 @@ export interface BulkHandlers {
 export interface BulkNetworkOptions {
   /** If the port is in use, any free one is chosen and announced to the members. */
   readonly listen: Address;
-  /** As on the control network, with the port of this one. */
+  /** The addresses that the control network advertises. Their port is replaced with that of this network. */
   readonly advertise: readonly string[];
   readonly limits?: Partial<NetworkLimits>;
 }
@@ -65,7 +65,10 @@ export class BulkNetwork {
   readonly #heardAt = new Map<NodeId, number>();
   #members: ReadonlyMap<NodeId, readonly string[]> = new Map();
 
-  /** @throws Rejection as `listenError` */
+  /**
+   * Starts to listen and to serve requests.
+   * @throws Rejection as `listenError`
+   */
   static async start(
     dependencies: BulkNetworkDependencies,
     options: BulkNetworkOptions,
@@ -111,7 +114,7 @@ export class BulkNetwork {
     return this.#meter.bytesReceived;
   }
 
-  /** The multiaddrs at which members reach this host. */
+  /** Returns the multiaddrs at which members reach this host. */
   addresses(): readonly string[] {
     const bound = this.#host.getMultiaddrs();
     const port = /\/tcp\/(\d+)/.exec(bound[0]?.toString() ?? '')?.[1] ?? '0';
@@ -123,7 +126,7 @@ export class BulkNetwork {
     return advertised.length > 0 ? advertised : bound.map((address) => address.toString().replace(/\/p2p\/.*$/, ''));
   }
 
-  /** Closes the connections of all other peers. */
+  /** Sets the members with their addresses, and closes the connections of all other peers. */
   setMembers(members: ReadonlyMap<NodeId, readonly string[]>): void {
     this.#members = members;
     for (const id of this.#heardAt.keys()) if (!members.has(id)) this.#heardAt.delete(id);
@@ -143,7 +146,7 @@ export class BulkNetwork {
   }
 
   /**
-   * The bytes that the member's handler yields.
+   * Sends a request on a stream of its own, and yields the bytes of the answer.
    * @param stallMs the longest time without any bytes
    * @throws Fault `peerUnreachable`, `timedOut`; the errors of the handler
    */
@@ -166,7 +169,8 @@ export class BulkNetwork {
         clearTimeout(timer);
         this.#heardAt.set(to, performance.now());
         yield chunk;
-        [timer, since] = [watch(), performance.now()];
+        timer = watch();
+        since = performance.now();
       }
     } catch (error) {
       if (!signal.aborted) this.#dropIfSilent(to, since, error);
@@ -176,7 +180,10 @@ export class BulkNetwork {
     }
   }
 
-  /** A short request with a short answer. @throws as `BulkRequests.request` */
+  /**
+   * Sends a short request, and returns its short answer.
+   * @throws as `BulkRequests.request`
+   */
   async request(to: NodeId, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     const since = performance.now();
     try {
@@ -189,7 +196,10 @@ export class BulkNetwork {
     }
   }
 
-  /** TCP takes minutes to give up a connection that a firewall has forgotten, while a new one would work. */
+  /**
+   * Drops the connections to a member that has stopped answering. TCP takes minutes to give up a connection that a
+   * firewall has forgotten, while a new one would work.
+   */
   #dropIfSilent(to: NodeId, since: number, error: unknown): void {
     const isUnanswered = error instanceof Fault && (error.code === 'timedOut' || error.code === 'peerUnreachable');
     const silentMs = performance.now() - Math.max(since, this.#heardAt.get(to) ?? 0);

@@ -7,7 +7,7 @@ import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 import { RpcCaller, RpcMetrics, RpcResponder } from '../../platform/libp2p/rpc-channel.ts';
 import type { TrafficMeter } from '../../platform/libp2p/traffic.ts';
 
-/** Answers a request; both must fit into one frame. */
+/** Answers a request. The request and the answer must each fit into one frame. */
 export type RequestHandler = (from: NodeId, body: Uint8Array) => Promise<Uint8Array>;
 
 export interface BulkRequestsDependencies {

@@ -8,7 +8,7 @@ export interface BulkSettings {
   readonly self: NodeId;
   /** The node's private key, encoded by `encodeNodeKey`. */
   readonly privateKey: Uint8Array;
-  /** Only a key can be sent to the thread; `BlobHost` replaces it by a function. */
+  /** The cluster key. A function cannot be sent to the thread, so `BlobHost` replaces the key with one there. */
   readonly clusterKey: ClusterKeySource;
   readonly clusterId: string;
   readonly listen: { readonly host: string; readonly port: number };
@@ -22,7 +22,7 @@ export type BlobNetwork = Pick<
 >;
 export type StartNetwork = (settings: BulkSettings, logger: Logger, handlers: BulkHandlers) => Promise<BlobNetwork>;
 
-/** libp2p is loaded only now, which takes half a second. */
+/** Starts the bulk network. libp2p is imported only here, because loading it takes half a second. */
 export async function startNetwork(
   settings: BulkSettings,
   logger: Logger,

@@ -8,7 +8,7 @@ import { BLOB_LIMITS } from '../bytes/limits.ts';
 /** The maximum number of names in one request. */
 export const NAMES_MAX = 1024;
 
-/** It is sent as `formatName` returns it. */
+/** A blob name, which is sent in the form that `formatName` returns. */
 const blobName = text.transform((written, context): BlobName => {
   try {
     return parseName(written);
@@ -27,13 +27,13 @@ const mirrored = {
 };
 
 /**
- * `full`: the blob is absent and there is no room for it. Only the position in this list is sent, so the order must not
- * change.
+ * What a member has of a blob. `full` means that the blob is absent and there is no room for it. Only the position in
+ * this list is sent, so the order must not change.
  */
 export const HOLDINGS = ['none', 'here', 'full'] as const;
 export type Holding = (typeof HOLDINGS)[number];
 
-/** The store of each member that a node knows, including itself, by id. Null: the member has not reported one. */
+/** The store id of each member that a node knows, including itself, or null if the member has not reported one. */
 const view = z.record(text, text.nullable());
 export type View = Readonly<z.output<typeof view>>;
 
@@ -42,16 +42,16 @@ export type View = Readonly<z.output<typeof view>>;
  * have made their copies.
  */
 const holderReport = z.object({
-  /** It hands over its blobs, so nobody may rely on its copies. */
+  /** Whether the member is handing over its blobs, so that no other member may rely on its copies. */
   leaving: z.boolean().default(false),
-  /** Its blobs have at least this many copies, and so will those that it acknowledges. */
+  /** The minimum number of copies of the member's blobs, including those that it will acknowledge. */
   leastCopies: count.default(Number.MAX_SAFE_INTEGER),
 });
 export type HolderReport = z.output<typeof holderReport>;
 
 /**
- * The answer has a `Holding` for each name. Blobs that are present are pinned for `keepMs`. With `sizes`, in the order of
- * the names, a blob of that size is marked as used instead.
+ * Asks which blobs the receiver has. The answer has a `Holding` for each name. Blobs that are present are pinned for
+ * `keepMs`. If `sizes` lists a size for each name, the blobs of those sizes are marked as used instead.
  */
 const have = defineCall(
   'have',
@@ -59,7 +59,7 @@ const have = defineCall(
     names: z.array(blobName).max(NAMES_MAX).readonly(),
     keepMs: count,
     sizes: z.array(count.nullable()).max(NAMES_MAX).readonly().optional(),
-    /** `written`: the blobs that are marked as used need not be durable. Versions before 0.3 ignore it. */
+    /** With `written`, the blobs that are marked as used need not be durable. Versions before 0.3 ignore this field. */
     acknowledge: acknowledge.optional(),
     /** The `View` of the sender. Versions before 0.4 ignore it. */
     view: view.optional(),
@@ -67,13 +67,22 @@ const have = defineCall(
   holderReport.extend({
     /** Positions in `HOLDINGS`, in the order of the names. */
     holdings: bytes,
-    /** It knows of a member or a store that is not in the view of the request. */
+    /** Whether the receiver knows of a member or a store that is not in the view of the request. */
     disagrees: z.boolean().default(false),
-    /** It may have evicted the blobs that it lacks. Only set for a request without `sizes`. */
+    /**
+     * Whether the receiver is nearly full, and so may have evicted the blobs that it lacks. Only a request without
+     * `sizes` gets this flag.
+     */
     nearlyFull: z.boolean().default(false),
-    /** The members whose address for blobs it lacks, if there are any. Only set for a request with a `view`. */
+    /**
+     * The members whose address for blobs the receiver lacks, if there are any. Only a request with a `view` gets this
+     * list.
+     */
     unlocated: z.array(text).readonly().optional(),
-    /** It uses a bucket, to which it may have moved the blobs that it lacks. Only set for a request with a `view`. */
+    /**
+     * Set if the receiver uses a bucket, to which it may have moved the blobs that it lacks. Only a request with a
+     * `view` gets this flag.
+     */
     hasBucket: z.literal(true).optional(),
   }),
 );
@@ -83,7 +92,10 @@ const have = defineCall(
  * (docs/internals/formats.md#blob-requests).
  */
 export const BULK = new MemberProtocol([
-  /** `end` is exclusive. The first chunk of the answer is a `BLOB_HEAD`, the others are the bytes. */
+  /**
+   * Reads a range of a blob, whose `end` is exclusive. The first chunk of the answer is a `BLOB_HEAD`, and the others
+   * are the bytes.
+   */
   defineStream('read', z.object({ name: blobName, start: count, end: count })),
   /** The answer is one chunk. */
   have,
@@ -98,15 +110,15 @@ export const BULK = new MemberProtocol([
       size: count,
       /** Milliseconds since the epoch. */
       keepUntil: count.nullable().optional(),
-      /** The project that keeps it until then. Versions before 0.3 ignore it. */
+      /** The project that keeps the blob until `keepUntil`. Versions before 0.3 ignore it. */
       project: text.optional(),
-      /** It is ignored, but earlier versions require a list. */
+      /** This field is ignored, but earlier versions require a list here. */
       pins: z.unknown().optional(),
     }),
   ),
   /**
-   * Asks the receiver to fetch content from another registry (`Mirror`). The answer is as for `take`. Versions before 0.2
-   * do not know it.
+   * Asks the receiver to fetch content from another registry (`Mirror`). The answer is as for `take`. Versions before
+   * 0.2 do not know it.
    */
   defineStream(
     'mirror',
@@ -117,8 +129,8 @@ export const BULK = new MemberProtocol([
     }),
   ),
   /**
-   * Like `read`, for content that the receiver may still be fetching for `mirror`. The size in the head is 0 if the
-   * registry did not name one. Versions before 0.3 do not know it.
+   * Reads as `read` does, but from content that the receiver may still be fetching for `mirror`. The size in the head
+   * is 0 if the registry did not name one. Versions before 0.3 do not know this request.
    */
   defineStream('readArriving', z.object({ ...mirrored, start: count, end: count })),
 ]);
@@ -142,7 +154,7 @@ const append = z.object({
 });
 export type Append = z.output<typeof append>;
 
-/** Null: the member has no such upload. */
+/** The state of an upload after an `append`, or null if the member has no such upload. */
 const appended = z.object({ offset: count, stored: z.boolean() }).nullable();
 export type Appended = z.output<typeof appended>;
 
@@ -151,10 +163,10 @@ const empty = z.never();
 
 /** Requests that share one stream, and may contain the bytes of small blobs. */
 export const SHORT = new MemberProtocol([
-  /** `end` is exclusive. */
+  /** Reads a range of a small blob. `end` is exclusive. */
   defineCall('read', z.object({ name: blobName, start: count, end: count }), shortBlob),
   /**
-   * Small blobs with these sizes. The answer has the bytes of each, or null. Versions before 0.3 answer
+   * Reads small blobs with these sizes. The answer has the bytes of each, or null. Versions before 0.3 answer
    * `invalidRequest`.
    */
   defineCall(
@@ -172,14 +184,14 @@ export const SHORT = new MemberProtocol([
       name: blobName,
       bytes,
       keepUntil: count.nullable(),
-      /** The project that keeps it until then. Versions before 0.3 ignore it. */
+      /** The project that keeps the blob until `keepUntil`. Versions before 0.3 ignore it. */
       project: z.string().optional(),
-      /** `written`: the answer arrives before the blob is durable. */
+      /** With `written`, the answer arrives before the blob is durable. */
       acknowledge: acknowledge.optional(),
     }),
     empty,
   ),
-  /** Like `give`, for a batch. It needs the feature `packs`. */
+  /** Asks the receiver to store a batch of blobs. This request needs the feature `packs`. */
   defineCall(
     'giveMany',
     z.object({
@@ -191,14 +203,17 @@ export const SHORT = new MemberProtocol([
     }),
     empty,
   ),
-  /** As on a stream of its own. Versions before 0.3 answer `invalidRequest`. */
+  /** The same request as in `BULK`. Versions before 0.3 answer `invalidRequest` here. */
   have,
-  /** Bytes for an upload that the receiver has begun, which no version before 0.4 does. */
+  /** Appends bytes to an upload that the receiver has begun. No version before 0.4 begins such uploads. */
   defineCall('append', append, z.object({ upload: appended })),
-  /** The cached result of an action. Null: there is none. */
+  /** Reads the cached result of an action. The bytes are null if there is none. */
   defineCall('readResult', z.object({ key: resultKey }), z.object({ bytes: bytes.nullable() })),
   defineCall('giveResult', z.object({ key: resultKey, bytes }), empty),
-  /** A segment of the journal of the bucket. Null: the member does not have it in memory. It needs the feature `bucket`. */
+  /**
+   * Reads a segment of the bucket's journal. The bytes are null if the member does not have it in memory. This request
+   * needs the feature `bucket`.
+   */
   defineCall('readSegment', z.object({ id: text }), z.object({ bytes: bytes.nullable() })),
   // Versions 0.2 and 0.3 also send `assignPieces`, and accept `invalidRequest`.
 ]);

@@ -7,15 +7,15 @@ export interface BlobMember {
   readonly id: NodeId;
   /** The addresses of its bulk network; null when it has not reported any since this node started. */
   readonly addresses: readonly string[] | null;
-  /** Changes when the blobs that it held may be gone. */
+  /** The id of the member's store, which changes when the blobs that it held may be gone. */
   readonly store: string | null;
   readonly connected: boolean;
-  /** The log says that it leaves the cluster permanently. */
+  /** Whether the log says that the member is leaving the cluster permanently. */
   readonly leaving: boolean;
 }
 
 export interface BlobMembers {
-  /** All except this node. */
+  /** All members except this node. */
   readonly members: readonly BlobMember[];
   readonly selfLeaves: boolean;
   /** The members that do not vote, which may include this node. */
@@ -24,7 +24,7 @@ export interface BlobMembers {
 
 export interface HoldersOptions {
   readonly self: NodeId;
-  /** As `BlobMember.store`, of this node. */
+  /** The id of this node's store: see `BlobMember.store`. */
   readonly store: string;
   /** The number of members that should have each blob. */
   readonly copies: number;
@@ -42,13 +42,13 @@ export class Holders {
   readonly #awaySince = new Map<NodeId, number>();
   readonly #reports = new Map<NodeId, HolderReport>();
 
-  /** @param clock monotonic, in milliseconds */
+  /** @param clock a monotonic clock in milliseconds */
   constructor(clock: () => number, options: HoldersOptions) {
     this.#clock = clock;
     this.#options = options;
   }
 
-  /** @returns `copiesLost` if a member is gone, or its disk */
+  /** Replaces the known members. Returns `copiesLost` if a member or its disk is gone. */
   update(known: BlobMembers): 'copiesLost' | 'copiesKept' {
     const stores = new Map(known.members.map(({ id, store }) => [id, store]));
     const isLost = this.members.some(
@@ -77,24 +77,30 @@ export class Holders {
     return isDeepStrictEqual(view, this.view());
   }
 
-  /** Whether the view of another member has all members that this node knows, and no other store for any of them. */
+  /**
+   * Returns whether the view of another member has all members that this node knows, and no other store for any of
+   * them.
+   */
   agreesWith(view: View): boolean {
     return Object.entries(this.view()).every(
       ([id, store]) => id in view && (store === null || view[id] === null || view[id] === store),
     );
   }
 
-  /** Its bound holds until the view changes. */
+  /** Records a member's report. Its `leastCopies` holds until the view changes. */
   setReport(id: NodeId, report: HolderReport): void {
     this.#reports.set(id, report);
   }
 
-  /** This node counts as leaving for this time, before the log says so. */
+  /** Makes this node count as leaving for this many milliseconds, even before the log says so. */
   leaveFor(ms: number): void {
     this.#handsOverUntil = this.#clock() + ms;
   }
 
-  /** To be called once all members write results to so many, because an earlier version would leave outdated copies. */
+  /**
+   * Raises the number of copies of results. Call it only once all members write that many, because an earlier version
+   * would leave outdated copies.
+   */
   spreadResults(copies: number): void {
     this.#resultCopies = copies;
   }
@@ -104,7 +110,7 @@ export class Holders {
     return Math.max(this.#resultCopies, this.#options.copies);
   }
 
-  /** All except this node. */
+  /** All members except this node. */
   get members(): readonly BlobMember[] {
     return this.#known.members;
   }
@@ -118,12 +124,18 @@ export class Holders {
     return this.members.some((member) => member.id === id && !this.#leaves(member));
   }
 
-  /** The copies that a write needs. A majority of the voters is enough, so writes work whenever the log does. */
+  /**
+   * Returns the number of copies that a write needs. A majority of the voters is enough, so writes work whenever the
+   * log does.
+   */
   requiredCopies(): number {
     return this.#copiesWithout(0);
   }
 
-  /** The copies that writes still need after one more voter has begun to leave, which not all members learn at once. */
+  /**
+   * Returns the number of copies that writes would still need if one more voter began to leave, which not all members
+   * would learn at once.
+   */
   promisedCopies(): number {
     return this.#copiesWithout(1);
   }
@@ -134,33 +146,36 @@ export class Holders {
     return Math.min(this.#options.copies, Math.floor(Math.max(0, voters.length - leavers) / 2) + 1);
   }
 
-  /** The members that copies are distributed over, including this node unless it is leaving. */
+  /** Returns the members that copies are distributed over, including this node unless it is leaving. */
   all(): readonly NodeId[] {
     return this.#withSelf(this.members.filter((member) => this.#counts(member)));
   }
 
-  /** Those of `all` that can be given a copy now. */
+  /** Returns the holders that can accept a copy now. */
   accepting(): readonly NodeId[] {
     return this.#withSelf(this.members.filter((member) => isReachable(member) && !this.#leaves(member)));
   }
 
-  /** Other members that can be asked now. */
+  /** Returns the other members that can be asked now. */
   reachable(): readonly NodeId[] {
     return this.members.filter(isReachable).map(({ id }) => id);
   }
 
-  /** Other members that have not reported an address, so that this node cannot fetch what they offer. */
+  /** Returns the other members that have not reported an address, so that this node cannot fetch what they offer. */
   unlocated(): readonly NodeId[] {
     return this.members.filter(({ addresses }) => addresses === null).map(({ id }) => id);
   }
 
-  /** Whether all copies of an acknowledged blob can be on other members than these and this node. */
+  /**
+   * Returns whether all copies of an acknowledged blob could be on members other than this node and those that were
+   * asked.
+   */
   mayBeElsewhere(asked: readonly NodeId[]): boolean {
     const others = this.members.filter(({ id }) => !asked.includes(id));
     return others.some(({ id }) => others.length >= this.#leastCopiesAt(id));
   }
 
-  /** Reachable members whose report is missing or will change. */
+  /** Returns the reachable members whose report is missing or will change. */
   unsettled(): readonly NodeId[] {
     const promised = this.promisedCopies();
     return this.reachable().filter(
@@ -168,14 +183,16 @@ export class Holders {
     );
   }
 
-  /** Changes when blobs may have to move: it covers the holders, their stores and their connections. */
+  /**
+   * Returns a text that changes when blobs may have to move. It covers the holders, their stores and their connections.
+   */
   fingerprint(): string {
     const counted = this.members.filter((member) => this.#counts(member));
     const others = counted.map(({ id, store, connected }) => `${id} ${store} ${connected}`);
     return [String(this.selfLeaves), ...others.toSorted()].join(',');
   }
 
-  /** The time until `all` changes without any news; infinite if it does not. */
+  /** Returns the time until the result of `all` changes through a timeout alone, or infinity if it will not. */
   nextChangeMs(): number {
     const gone = [...this.#awaySince.values()].map((since) => since + this.#options.goneAfterMs);
     return Math.min(...[...gone, this.#handsOverUntil].map((at) => at - this.#clock()).filter((ms) => ms > 0));

@@ -29,21 +29,21 @@ import {
 /** Sends requests to members on the bulk network; implemented by `BulkNetwork`. */
 export interface BulkOpener {
   open(to: NodeId, body: Uint8Array, signal: AbortSignal, stallMs: number): AsyncIterable<Uint8Array>;
-  /** For short requests with short answers. */
+  /** Sends a short request, and returns its short answer. */
   request(to: NodeId, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
 }
 
 export interface RemoteBlob {
   readonly size: number;
   readonly stream: AsyncIterable<Uint8Array<ArrayBuffer>>;
-  /** For a caller that does not read the stream. */
+  /** Releases the connection. A caller that does not read the stream must call it. */
   readonly close: () => void;
 }
 
 export interface Holdings extends HolderReport {
-  /** In the order of the names. */
+  /** What the member has of each blob, in the order of the names. */
   readonly found: readonly Holding[];
-  /** As in the answer to `have`. */
+  /** This field and the following ones are those of the answer to `have` in `bulk-messages.ts`. */
   readonly disagrees?: boolean;
   readonly nearlyFull?: boolean;
   readonly unlocated?: readonly string[] | undefined;
@@ -53,8 +53,8 @@ export interface Holdings extends HolderReport {
 export type Held = Pick<Holdings, 'found' | 'leaving' | 'nearlyFull'>;
 
 const NEVER = new AbortController().signal;
-/** Blobs of a batch that are given at a time when each needs a request. */
-const GIVEN_AT_ONCE = 64;
+/** The number of blobs of a batch that are sent concurrently when each needs its own request. */
+const SENT_AT_ONCE = 64;
 
 /**
  * Requests to other members. All methods throw the errors that the member returned, or Fault `peerUnreachable`,
@@ -70,16 +70,19 @@ export class Peers {
     this.#stallMs = stallMs;
   }
 
-  /** The caller must read the stream or close it. A large blob is sent only once the stream is read. */
+  /**
+   * Opens a blob at a member. The caller must read the stream or close it. A large blob is sent only once the stream is
+   * read.
+   */
   async read(from: NodeId, name: BlobName, range: ByteRange): Promise<RemoteBlob> {
     const request = SHORT.encode({ kind: 'read', name: formatName(name), ...range });
-    const answer = await this.#network.request(from, request, this.#stallMs).catch(nullIfTooShort);
+    const answer = await this.#network.request(from, request, this.#stallMs).catch(nullIfSharedStreamFails);
     if (answer === null) return await this.#readLong(from, name, range);
     const { size, bytes } = SHORT.decodeAnswer('read', answer);
     return { size, stream: bytes === null ? this.#readLazily(from, name, range) : once(bytes), close: () => {} };
   }
 
-  /** The unverified bytes of a batch of small blobs; null for those that the member lacks. */
+  /** Returns the unverified bytes of a batch of small blobs, with null for those that the member lacks. */
   async readMany(from: NodeId, digests: readonly Digest[]): Promise<readonly (Uint8Array | null)[]> {
     const request = SHORT.encode({
       kind: 'readMany',
@@ -131,12 +134,18 @@ export class Peers {
     return { size: BLOB_HEAD.decode(first.value).size, stream: rest(chunks, close), close };
   }
 
-  /** @param keepMs how long the member must pin the blobs that it has */
+  /**
+   * Asks a member which of the blobs it has.
+   * @param keepMs how long the member must pin the blobs that it has
+   */
   async have(at: NodeId, names: readonly BlobName[], keepMs: number): Promise<Held> {
     return await this.#ask(at, names, (some) => ({ kind: 'have', names: some.map(formatName), keepMs }));
   }
 
-  /** What the member says about itself, about this view, and about a few blobs even if it is leaving. */
+  /**
+   * Asks a member about itself, whether it agrees with this view, and whether it has a few blobs, even if it is
+   * leaving.
+   */
   async report(at: NodeId, view: View, names: readonly BlobName[]): Promise<Holdings> {
     const sizes = names.map(() => null);
     return await this.#holdings(
@@ -145,7 +154,7 @@ export class Peers {
     );
   }
 
-  /** Like `have`, for a client that will rely on the blobs and knows their sizes. */
+  /** Asks a member which of the blobs it has, and has it record a use of them, for a client that will rely on them. */
   async use(at: NodeId, names: readonly WantedBlob[], keepMs: number, acknowledge: Acknowledge): Promise<Held> {
     return await this.#ask(at, names, (some) => {
       return {
@@ -178,38 +187,41 @@ export class Peers {
 
   async #holdings(at: NodeId, request: Uint8Array): Promise<Holdings> {
     const short = await this.#network.request(at, request, this.#stallMs).catch(nullIfNeedsStream);
-    return short === null ? await this.#last(at, request, decodeHoldings) : decodeHoldings(short);
+    return short === null ? await this.#lastChunk(at, request, decodeHoldings) : decodeHoldings(short);
   }
 
-  /** Like `take`, for a small blob: the bytes are part of the request. */
+  /**
+   * Sends a small blob to a member inside the request. If the shared stream fails, the member is asked to fetch the
+   * blob instead.
+   */
   async give(at: NodeId, name: BlobName, bytes: Uint8Array, options: Omit<PutOptions, 'size'>): Promise<void> {
     const { acknowledge = 'durable' } = options;
     const request = SHORT.encode({ kind: 'give', name: formatName(name), bytes, ...keepingOf(options), acknowledge });
-    const answer = await this.#network.request(at, request, this.#stallMs).catch(nullIfTooShort);
+    const answer = await this.#network.request(at, request, this.#stallMs).catch(nullIfSharedStreamFails);
     if (answer === null) await this.take(at, name, bytes.length, options);
   }
 
-  /** To be called once all members know `giveMany`. */
+  /** Enables batches. Call it only once all members know the request `giveMany`. */
   allowBatches(): void {
     this.#mayBatch = true;
   }
 
-  /** Like `give` for each blob. */
+  /** Sends small blobs to a member, in one request if possible and otherwise singly. */
   async giveMany(at: NodeId, blobs: readonly HeldBlob[], options: BatchOptions): Promise<void> {
     if (this.#mayBatch) {
       const { acknowledge = 'durable' } = options;
       const names = blobs.map(({ name }) => formatName(name));
       const bytes = blobs.map((blob) => blob.bytes);
       const request = SHORT.encode({ kind: 'giveMany', names, bytes, ...keepingOf(options), acknowledge });
-      if ((await this.#network.request(at, request, this.#stallMs).catch(nullIfTooShort)) !== null) return;
+      if ((await this.#network.request(at, request, this.#stallMs).catch(nullIfSharedStreamFails)) !== null) return;
     }
-    await forEachAtOnce(blobs, GIVEN_AT_ONCE, ({ name, bytes }) => this.give(at, name, bytes, options));
+    await forEachAtOnce(blobs, SENT_AT_ONCE, ({ name, bytes }) => this.give(at, name, bytes, options));
   }
 
   /** Asks a member to fetch the blob from this node. Resolves once it is durable there. */
   async take(at: NodeId, name: BlobName, size: number, options: Keeping): Promise<void> {
     const request = BULK.encode({ kind: 'take', name: formatName(name), size, ...keepingOf(options), pins: [] });
-    if ((await this.#last(at, request, COPY_PROGRESS.decode)).state !== 'durable') throw truncatedError();
+    if ((await this.#lastChunk(at, request, COPY_PROGRESS.decode)).state !== 'durable') throw truncatedError();
   }
 
   /** Asks a member to fetch content from another registry. Resolves once it is durable there. */
@@ -219,9 +231,9 @@ export class Peers {
       repository,
       content: kind,
       name: formatName(name),
-      project: fitted(project),
+      project: truncateProject(project),
     });
-    if ((await this.#last(at, request, COPY_PROGRESS.decode)).state !== 'durable') throw truncatedError();
+    if ((await this.#lastChunk(at, request, COPY_PROGRESS.decode)).state !== 'durable') throw truncatedError();
   }
 
   async append(at: NodeId, append: Append): Promise<Appended> {
@@ -229,13 +241,16 @@ export class Peers {
     return SHORT.decodeAnswer('append', await this.#network.request(at, request, this.#stallMs)).upload;
   }
 
-  /** The unverified bytes of a segment of the bucket's journal; null if the member does not have it in memory. */
+  /**
+   * Returns the unverified bytes of a segment of the bucket's journal, or null if the member does not have it in
+   * memory.
+   */
   async readSegment(from: NodeId, id: string): Promise<Uint8Array | null> {
     const request = SHORT.encode({ kind: 'readSegment', id });
     return SHORT.decodeAnswer('readSegment', await this.#network.request(from, request, this.#stallMs)).bytes;
   }
 
-  /** Null when the member has no such result. */
+  /** Returns a member's cached result of an action, or null if it has none. */
   async readResult(from: NodeId, key: string): Promise<Uint8Array | null> {
     const request = SHORT.encode({ kind: 'readResult', key });
     return SHORT.decodeAnswer('readResult', await this.#network.request(from, request, this.#stallMs)).bytes;
@@ -245,7 +260,7 @@ export class Peers {
     await this.#network.request(at, SHORT.encode({ kind: 'giveResult', key, bytes }), this.#stallMs);
   }
 
-  async #last<Answer>(at: NodeId, request: Uint8Array, decode: (bytes: Uint8Array) => Answer): Promise<Answer> {
+  async #lastChunk<Answer>(at: NodeId, request: Uint8Array, decode: (bytes: Uint8Array) => Answer): Promise<Answer> {
     let last: Answer | null = null;
     for await (const chunk of this.#network.open(at, request, NEVER, this.#stallMs)) last = decode(chunk);
     if (last === null) throw truncatedError();
@@ -253,27 +268,30 @@ export class Peers {
   }
 }
 
-/** Unknown values count as `none`. */
+/** Decodes the answer to `have`. An unknown holding counts as `none`. */
 function decodeHoldings(answer: Uint8Array): Holdings {
   const { holdings, ...report } = BULK.decodeAnswer('have', answer);
   return { found: Array.from(holdings, (position) => HOLDINGS[position] ?? 'none'), ...report };
 }
 
 /**
- * The shared stream is overloaded, or an older member does not support it: the caller falls back to a stream of its
- * own.
+ * Returns null if the shared stream is overloaded or an older member does not support it, so that the caller falls back
+ * to a stream of its own. Other errors are rethrown.
  */
-function nullIfTooShort(error: unknown): null {
+function nullIfSharedStreamFails(error: unknown): null {
   if (error instanceof Fault && (error.code === 'overloaded' || error.code === 'peerUnreachable')) return null;
   throw error;
 }
 
-/** For a request that members before version 0.3 accept only on a stream of its own. */
+/**
+ * Also returns null for the refusal of a member before version 0.3, which accepts the request only on a stream of its
+ * own.
+ */
 function nullIfNeedsStream(error: unknown): null {
-  return error instanceof Rejection && error.code === 'invalidRequest' ? null : nullIfTooShort(error);
+  return error instanceof Rejection && error.code === 'invalidRequest' ? null : nullIfSharedStreamFails(error);
 }
 
-/** Copied into an ArrayBuffer of its own, which can be transferred to another thread. */
+/** Yields a copy of the bytes in an ArrayBuffer of its own, which can be transferred to another thread. */
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
   if (bytes.length > 0) yield new Uint8Array(bytes);
 }
@@ -282,7 +300,10 @@ function truncatedError(): Fault {
   return new Fault('peerUnreachable', 'the answer of the member is incomplete');
 }
 
-/** Each chunk has an ArrayBuffer of its own, so it can be transferred to another thread. */
+/**
+ * Yields the remaining chunks, and then closes the stream. Each chunk has an ArrayBuffer of its own, so it can be
+ * transferred to another thread.
+ */
 async function* rest(
   chunks: AsyncIterator<Uint8Array>,
   close: () => void,
@@ -299,14 +320,19 @@ async function* rest(
 type Keeping = Pick<PutOptions, 'keepUntil' | 'project'>;
 
 /**
- * A copy is charged to the project of its original. It gets a time in the past if it has none, because it would otherwise
- * count among the unfinished uploads of that project, although it reserves its space only for a moment.
+ * Returns the retention and the project to send with a copy, which is charged to the project of its original. A copy
+ * without a retention gets one in the past. It would otherwise count among the unfinished uploads of that project,
+ * although it reserves its space only for a moment.
  */
 function keepingOf({ keepUntil, project }: Keeping): { readonly keepUntil: number | null; readonly project?: string } {
-  return project === undefined ? { keepUntil } : { keepUntil: keepUntil ?? NO_RETENTION, project: fitted(project) };
+  return project === undefined
+    ? { keepUntil }
+    : { keepUntil: keepUntil ?? NO_RETENTION, project: truncateProject(project) };
 }
 
-/** The share of a token for many projects has a longer name than members accept. */
-function fitted(project: string): string {
+/**
+ * Shortens the name of a project, because the share of a token for many projects has a longer name than members accept.
+ */
+function truncateProject(project: string): string {
   return project.slice(0, TEXT_MAX);
 }

@@ -20,16 +20,16 @@ export interface ResultBlobsDependencies {
 
 /** What is done for a blob after the look-up has been answered. */
 interface FollowUp {
-  /** `reportUse`: its other holders learn that it is in use. `fetch`: this node gets a spare copy. */
+  /** `reportUse` tells the other holders that the blob is in use. `fetch` gives this node a spare copy. */
   readonly kind: 'reportUse' | 'fetch';
   readonly digest: Digest;
   readonly project: string;
 }
 
 /**
- * Decides whether the blobs that a cached result names still exist. For one that is here, no other member is asked,
- * which saves more than half of the processor time of a cache hit. Small ones that were elsewhere are fetched afterwards,
- * so that the next hit needs no other member either.
+ * Decides whether the blobs that a cached result names still exist. No other member is asked about a blob that is on
+ * this node, which saves more than half of the processor time of a cache hit. Small blobs that were elsewhere are
+ * fetched afterwards, so that the next hit needs no other member either.
  */
 export class ResultBlobs {
   readonly #dependencies: ResultBlobsDependencies;
@@ -47,8 +47,8 @@ export class ResultBlobs {
   }
 
   /**
-   * The blobs that neither a reachable member nor a working bucket has. This counts as a use of the others.
-   * @param project that is charged for spare copies
+   * Returns the blobs that neither a reachable member nor a working bucket has, and records a use of the others.
+   * @param project the project that is charged for spare copies
    * @throws as `ClusterStore.unreadable`
    */
   async missing(digests: readonly Digest[], project: string): Promise<readonly Digest[]> {
@@ -77,12 +77,12 @@ export class ResultBlobs {
     await this.#followUps.settled();
   }
 
-  /** No answer depends on a follow-up, so it is dropped when too many wait. */
+  /** Queues a follow-up. No answer depends on it, so it is dropped when too many are waiting. */
   #schedule(followUp: FollowUp): void {
     if (this.#followUps.waiting < this.#limits.followUps) void this.#followUps.add(followUp);
   }
 
-  /** Never rejects. */
+  /** Runs a batch of follow-ups. The promise never rejects. */
   async #followUp(batch: readonly FollowUp[]): Promise<void> {
     const { cluster, logger } = this.#dependencies;
     const { signal } = this.#stopping;
@@ -109,7 +109,7 @@ export class ResultBlobs {
   }
 }
 
-/** Each one once. */
+/** Returns the digests of the follow-ups without duplicates. */
 function digestsOf(followUps: readonly FollowUp[]): readonly Digest[] {
   return [...new Map(followUps.map(({ digest }) => [digest.hash, digest])).values()];
 }

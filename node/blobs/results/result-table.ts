@@ -8,13 +8,13 @@ import { DatabaseWatch } from '../../platform/leveldb/database-watch.ts';
 export interface ResultTableOptions {
   /** Maximum number of results; the least recently used ones are dropped first. */
   readonly max: number;
-  /** The most that all results may have together. */
+  /** The maximum total size of all results. */
   readonly maxBytes: number;
   /** A use is recorded only when the last recorded use is at least this old. */
   readonly touchEveryMs: number;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
-  /** Whether the cluster has the feature `valueChecksums`. Default: it has not. */
+  /** Returns whether the cluster has the feature `valueChecksums`. Default: false. */
   readonly hasChecksums?: () => boolean;
   /** Called when results are lost, because they could not be written or are damaged. */
   readonly onLost: (error: unknown) => void;
@@ -25,7 +25,7 @@ interface Row {
   readonly bytes: Uint8Array;
 }
 
-/** Null: there is no result. */
+/** A change to the result of a key. A null row means that there is no result. */
 interface Change {
   readonly key: string;
   readonly row: Row | null;
@@ -39,7 +39,7 @@ const OPTIONS = {
   cacheBytes: 8 * 1024 * 1024,
 } as const;
 const VERSIONS = { plain: 1, checked: 2 } as const;
-/** A version or letter, and a time. */
+/** The size of a version or a letter followed by a time. */
 const HEAD_BYTES = 1 + 8;
 const CHECKSUM_BYTES = 4;
 const LETTERS = { result: 0x72, use: 0x75 } as const;
@@ -63,13 +63,16 @@ export class ResultTable {
   /** The last change of each key that the database does not have yet. */
   readonly #unwritten = new Map<string, Change>();
   readonly #gathered: Change[] = [];
-  /** Of the changes that are gathered or being written. */
+  /** The total size of the changes that are gathered or being written. */
   #gatheredBytes = 0;
   #timer: NodeJS.Timeout | undefined;
   #written: Promise<void> = Promise.resolve();
   #dropping: Promise<void> | null = null;
 
-  /** @throws Fault `diskFull`, `diskFailed` */
+  /**
+   * Opens the table, and discards its database if that is damaged.
+   * @throws Fault `diskFull`, `diskFailed`
+   */
   static async open(location: string, options: ResultTableOptions): Promise<ResultTable> {
     const database = await openIntact(location).catch((error: unknown) => {
       if (!isCorrupt(error)) throw error;
@@ -87,7 +90,7 @@ export class ResultTable {
     this.#watch = this.#startWatch();
   }
 
-  /** @param key 64 hexadecimal digits @returns null when there is no result */
+  /** Returns the result of a key of 64 hexadecimal digits, or null if there is none. */
   get(key: string): Uint8Array | null {
     const row = this.#discarding === null ? this.#read(key) : null;
     if (row === null) return null;
@@ -96,13 +99,13 @@ export class ResultTable {
     return row.bytes;
   }
 
-  /** Replaces an earlier result. */
+  /** Stores a result, and replaces any earlier one. */
   async put(key: string, bytes: Uint8Array): Promise<void> {
     if (this.#discarding !== null) return;
     // The bytes may be a small part of a buffer, or one that is used again.
     this.#change(key, { lastUse: this.#options.now(), bytes: new Uint8Array(bytes) }, this.#read(key));
     if (this.#gatheredBytes >= GATHERED.bytes) await this.#written;
-    if (this.#discarding !== null || !this.#isOver()) return;
+    if (this.#discarding !== null || !this.#isOverLimit()) return;
     await (this.#dropping ??= this.#dropOldest().finally(() => (this.#dropping = null)));
   }
 
@@ -126,6 +129,7 @@ export class ResultTable {
   }
 
   async #discard(): Promise<void> {
+    // The put that began the dropping reports its failure.
     await this.#dropping?.catch(() => undefined);
     await this.#flush();
     await this.#database.close();
@@ -156,7 +160,7 @@ export class ResultTable {
     else this.#timer ??= setTimeout(() => void this.#flush(), GATHERED.ms);
   }
 
-  /** Never rejects. */
+  /** Writes the gathered changes. The promise never rejects. */
   #flush(): Promise<void> {
     clearTimeout(this.#timer);
     this.#timer = undefined;
@@ -187,7 +191,7 @@ export class ResultTable {
     this.#totals.bytes += bytes;
   }
 
-  #isOver(): boolean {
+  #isOverLimit(): boolean {
     return this.#totals.count > this.#options.max || this.#totals.bytes > this.#options.maxBytes;
   }
 
@@ -201,10 +205,10 @@ export class ResultTable {
       await this.#flush();
       // This also removes uses without a result, and throws while nothing can be written.
       await this.#database.batch(uses.map((key) => ({ type: 'del', key })));
-    } while (this.#isOver());
+    } while (this.#isOverLimit());
   }
 
-  /** A result that was just used or replaced stays. One that cannot be read is dropped too. */
+  /** Drops a result, even if it cannot be read. A result that was just used or replaced stays. */
   #drop(key: string): void {
     const value = this.#unwritten.has(key) ? undefined : this.#database.getSync(resultKey(key));
     if (value === undefined) return;

@@ -18,20 +18,23 @@ export interface ResultsDependencies {
   readonly logger: Logger;
 }
 
-/** `again`: the client has probably just had a cache miss, so the other members are not asked twice. */
+/**
+ * The kind of a look-up. With `again`, the client has probably just had a cache miss, so the other members are not
+ * asked twice.
+ */
 export type LookUp = 'first' | 'again';
 
 /**
- * The action cache of the cluster. A result is on the members that rank highest for its key, usually on all, so that a hit
- * needs no other member. It is only a cache: a lost result costs one more execution, and nothing repairs its copies
+ * The action cache of the cluster. A result is on the members that rank highest for its key, usually on all, so that a
+ * hit needs no other member. It is only a cache: a lost result costs one more execution, and nothing repairs its copies
  * except a look-up at a holder that lacks it.
  */
 export class Results {
   readonly #dependencies: ResultsDependencies;
   readonly #copies: number;
   /**
-   * The keys that no other member had, and when. Bazel looks an action up and then executes it, which looks it up again.
-   * This saves the round trips of the second look-up, which a benchmark with one member cannot show.
+   * The keys that no other member had, and when. Bazel looks an action up and then executes it, which looks it up
+   * again. This saves the round trips of the second look-up, which a benchmark with one member cannot show.
    */
   readonly #misses: LRUCache<string, number>;
   readonly #missMs: number;
@@ -46,18 +49,23 @@ export class Results {
     this.#missMs = options.missMs;
   }
 
-  /** @param key 64 hexadecimal digits. Never rejects: an unreadable result counts as missing */
+  /**
+   * Returns the result of a key of 64 hexadecimal digits, or null. The promise never rejects: an unreadable result
+   * counts as missing.
+   */
   async get(key: string, lookUp: LookUp = 'first'): Promise<Uint8Array | null> {
     const { self, peers } = this.#dependencies;
     const here = this.#readHere(key);
     if (here !== null) return here;
     const hasJustMissed = performance.now() - (this.#misses.peek(key) ?? -Infinity) < this.#missMs;
-    // One more than the number of holders, since a new member may rank higher than the one that has the result.
+    // One more member than the number of holders is asked, since a new member may rank higher than the one that has the
+    // result.
     const candidates = this.#ranked(key).slice(0, this.#copies + 1);
     if (candidates.length === 1 || (lookUp === 'again' && hasJustMissed)) return null;
     this.#misses.delete(key);
     for (const id of candidates) {
       if (id === self) continue;
+      // A member that fails to answer counts as a miss, which costs at most one more execution.
       const found = await peers.readResult(id, key).catch(() => null);
       if (found === null) continue;
       await this.#keepIfHolder(key, found);
@@ -67,7 +75,10 @@ export class Results {
     return null;
   }
 
-  /** @throws as `Durability.expectCopies` */
+  /**
+   * Stores a result on its holders.
+   * @throws as `Durability.expectCopies`
+   */
   async put(key: string, bytes: Uint8Array): Promise<void> {
     const { self, table, peers, holders, durability } = this.#dependencies;
     const name = { function: 'sha256', hash: key } as const;
@@ -97,7 +108,10 @@ export class Results {
     }
   }
 
-  /** Another member must not keep a result, because it would not get the one that replaces it. */
+  /**
+   * Stores a result here if this node is one of its holders. Other members must not keep it, because they would not get
+   * the result that replaces it.
+   */
   async #keepIfHolder(key: string, bytes: Uint8Array): Promise<void> {
     const { self, table, holders, logger } = this.#dependencies;
     const wanted = wantedHolders({ function: 'sha256', hash: key }, holders.all(), holders.resultCopies);
