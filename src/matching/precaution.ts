@@ -1,3 +1,4 @@
+import { assert } from '../base/errors.ts';
 import type { Precaution } from '../jobs/plan.ts';
 import type { WorkerRunner } from './worker.ts';
 
@@ -41,7 +42,9 @@ export function meetsPrecautions({ record, neighbours }: Occupied, job: Cautious
 /** Counts an attempt that begins (1) or ends (-1) at a worker. */
 export function countNeighbour(neighbours: Neighbours, job: Cautious & { readonly project: string }, by: 1 | -1): void {
   const attempts = (neighbours.projects.get(job.project) ?? 0) + by;
+  assert(attempts >= 0, 'an attempt that leaves a worker was counted there');
   if (attempts === 0) neighbours.projects.delete(job.project);
   else neighbours.projects.set(job.project, attempts);
   if (isSuspect(job)) neighbours.suspects += by;
+  assert(neighbours.suspects >= 0, 'a suspect that leaves a worker was counted there');
 }

@@ -1,3 +1,4 @@
+import { assert } from '../base/errors.ts';
 import type { Capacity, Wanted } from './feasibility.ts';
 import type { Neighbours } from './precaution.ts';
 
@@ -69,6 +70,7 @@ export class RunnerIndex<
   }
 
   add(runner: Runner): void {
+    assert(!this.has(runner), 'a runner is indexed only once');
     this.#listed.add(runner);
     this.#enterLabels(runner);
     this.replace(runner, runner.record);
@@ -196,6 +198,7 @@ export class RunnerIndex<
       byValue?.get(value)?.delete(runner);
       if (byValue?.get(value)?.size === 0) byValue.delete(value);
       const left = (this.#labelCounts.get(label) ?? 0) - 1;
+      assert(left >= 0, 'the labels of an indexed runner are counted');
       this.#labelCounts.set(label, left);
       if (left > 0) continue;
       this.#labelCounts.delete(label);
@@ -231,6 +234,7 @@ export class ListedSet<Member> {
     const position = this.#positions.get(member);
     if (position === undefined) return;
     this.#positions.delete(member);
+    assert(this.#list[position] === member, 'the list and the positions agree');
     const last = this.#list.pop() as Member;
     if (last === member) return;
     this.#list[position] = last;

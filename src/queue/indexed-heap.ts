@@ -1,4 +1,5 @@
 import TinyQueue from 'tinyqueue';
+import { assert } from '../base/errors.ts';
 
 export interface HeapEntry {
   /** The entry's index in the heap, or -1 if it is not in the heap. Only the heap changes it. */
@@ -24,6 +25,7 @@ export class IndexedHeap<Entry extends HeapEntry> {
 
   /** Adds the entry, or moves it to where it belongs after a change. */
   put(entry: Entry): void {
+    assert(entry.heapIndex === -1 || this.#entries[entry.heapIndex] === entry, 'an entry knows its place in the heap');
     if (entry.heapIndex === -1) this.#set(this.#entries.length, entry);
     this.#moveUp(entry);
     this.#moveDown(entry);
@@ -32,6 +34,7 @@ export class IndexedHeap<Entry extends HeapEntry> {
   remove(entry: Entry): void {
     const index = entry.heapIndex;
     if (index === -1) return;
+    assert(this.#entries[index] === entry, 'an entry knows its place in the heap');
     entry.heapIndex = -1;
     const last = this.#entries.pop();
     if (last === undefined || last === entry) return;

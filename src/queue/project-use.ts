@@ -34,6 +34,7 @@ export class ProjectUse {
   /** The reverse of `enqueue`. */
   dequeue({ project }: Pick<JobPlan, 'project'>): void {
     for (let account: Mutable | null = this.#get(project); account !== null; account = account.above) {
+      assert(account.queued > 0, 'a project counts its waiting and queued jobs');
       account.queued -= 1;
       this.#closeIdle(account);
     }
@@ -49,6 +50,7 @@ export class ProjectUse {
   /** The reverse of `take`. */
   giveBack({ project, demand }: Pick<JobPlan, 'project' | 'demand'>): void {
     for (let account: Mutable | null = this.#get(project); account !== null; account = account.above) {
+      assert(account.use.running > 0, 'a project counts its live attempts');
       account.use = withOneLess(account.use, demand);
       this.#closeIdle(account);
     }

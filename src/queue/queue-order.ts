@@ -93,8 +93,10 @@ export class JobQueue {
     this.#size -= 1;
     queue.size -= 1;
     const left = (queue.sizes.get(project) ?? 0) - 1;
+    assert(left >= 0, 'a lane counts its jobs');
     if (left > 0) queue.sizes.set(project, left);
     else this.#closeLane(queue, lane);
+    assert(queue.size > 0 || queue.lanes.size === 0, 'an empty queue has no lanes');
     if (queue.size === 0) this.#queues.delete(name);
     queue.priorities.remove(priority);
     this.#priorities.remove(priority);

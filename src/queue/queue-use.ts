@@ -112,8 +112,10 @@ export class QueueUse {
   giveBack({ queue, project, demand, priority }: JobPlan): void {
     const [account, own] = this.#accountsOf({ queue, project });
     const left = (account.livePriorities.get(priority) ?? 0) - 1;
+    assert(left >= 0, 'a queue counts its live attempts by priority');
     if (left > 0) account.livePriorities.set(priority, left);
     else account.livePriorities.delete(priority);
+    assert(own.use.running > 0, 'a project in a queue counts its live attempts');
     account.use = withOneLess(account.use, demand);
     own.use = withOneLess(own.use, demand);
     for (let share: ShareAccount | null = own.above; share !== null; share = share.above) {

@@ -1,3 +1,4 @@
+import { assert } from '../base/errors.ts';
 import { DEFAULT_NAME } from '../jobs/plan.ts';
 import type { QueueSettings } from '../jobs/queue-settings.ts';
 import type { ProjectSettings } from '../projects/project-settings.ts';
@@ -72,6 +73,7 @@ export function countIn(share: ShareAccount, { use, jobs }: Account): void {
 /** The reverse of `countIn`. */
 export function countOut(share: ShareAccount, { use, jobs }: Account): void {
   for (let one: ShareAccount | null = share; one !== null; one = one.above) {
+    assert(one.jobs >= jobs, 'a share counts the jobs of all its leaves');
     one.jobs -= jobs;
     one.use = subtractUse(one.use, use);
     if (one.jobs === 0) one.above?.below.delete(one.name);

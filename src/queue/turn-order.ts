@@ -231,6 +231,7 @@ export class TurnOrder {
   }
 
   #removeLane(queue: QueueEntry, entry: LaneEntry): void {
+    assert(entry.above.lanes > 0 && this.#size > 0, 'a share counts the lanes below it');
     entry.above.below.remove(entry);
     queue.byProject.delete(entry.lane.project);
     for (let share: ShareEntry | null = entry.above; share !== null; share = share.above) share.lanes -= 1;

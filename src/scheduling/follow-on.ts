@@ -1,3 +1,4 @@
+import { assert } from '../base/errors.ts';
 import type { JobId, NodeId } from '../base/ids.ts';
 import type { LiveJob } from '../jobs/job.ts';
 import type { JobPlan } from '../jobs/plan.ts';
@@ -132,7 +133,7 @@ function appendToChains(
   let placed = 0;
   for (const command of chosen) {
     const job = state.jobs.get(command.job);
-    if (job === undefined) continue;
+    assert(job !== undefined, 'the scheduler assigns only jobs of the state');
     const { demand } = job.plan;
     if (placed < places && fits(demand, free)) {
       placed += 1;

@@ -1,3 +1,4 @@
+import { assert } from '../base/errors.ts';
 import type { NodeId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { Placement, QueuedJob } from '../jobs/job.ts';
@@ -145,7 +146,9 @@ export class Offers implements Effort {
     const offers = withWarm(this.#state, drawn, warm, (one) => this.#canTake(one, need)).map((one) => this.#offer(one));
     const best = pickBest(offers, costOf(need.demand, strategy, warm), this.#options.random);
     this.keepsTooMany ||= this.#isKeptFor(need);
-    return best === null ? null : this.#place(best, need);
+    assert(best !== null, 'one of the drawn runners is the best');
+    assert(this.#hasRoom(best.allocation, need), 'a job fits the runner that is chosen for it');
+    return this.#place(best, need);
   }
 
   /** Allocates resources that are claimed only by jobs that come after this one. Returns null if there are none. */
@@ -221,6 +224,7 @@ export class Offers implements Effort {
   }
 
   #place(offer: RunnerOffer, wanted: Wanted): Placement {
+    assert(offer.attempts < attemptLimitOf(offer.allocation), 'a job is placed only on a runner with a free slot');
     this.#devices.take(offer.allocation, wanted);
     offer.free = subtract(offer.free, wanted.demand);
     offer.attempts += 1;

@@ -1,3 +1,4 @@
+import { assert } from '../base/errors.ts';
 import type { RunnerView } from '../matching/runner-index.ts';
 import { type HeapEntry, IndexedHeap } from '../queue/indexed-heap.ts';
 import { amountOf, fits, type Resources } from '../resources/resources.ts';
@@ -52,8 +53,10 @@ class Shortfalls implements RunnerView<Allocation> {
     const entry = this.#entries.get(allocation);
     if (entry === undefined) return;
     if (entry.shortfall <= 0) this.roomy -= 1;
+    assert(this.roomy >= 0, 'the runners with room are counted');
     this.#entries.delete(allocation);
     this.#heap.remove(entry);
+    assert(this.#heap.length === this.#entries.size, 'the heap holds every runner that has an entry');
   }
 }
 
