@@ -1,5 +1,5 @@
 import { isNewJobId, isTime, listOf } from '../../base/checks.ts';
-import { unreachable } from '../../base/errors.ts';
+import { assert, unreachable } from '../../base/errors.ts';
 import type { JobId, NodeId } from '../../base/ids.ts';
 import { refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
@@ -60,7 +60,8 @@ function expire(changes: ChangeSet, kind: StateTable, key: string): void {
   const ofLayer = hooksOf(changes.state).find((layer) => layer.expire?.[kind] !== undefined)?.expire?.[kind];
   if (ofLayer !== undefined) return ofLayer(changes, key);
   const table = changes.state.tables.get(kind);
-  if (table !== undefined) changes.put(table, key, null);
+  assert(table !== undefined, 'a record that is due belongs to a table of the state');
+  changes.put(table, key, null);
 }
 
 /**

@@ -1,4 +1,5 @@
 import { isAnyJobId } from '../../base/checks.ts';
+import { assert } from '../../base/errors.ts';
 import type { JobId } from '../../base/ids.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { UnfinishedJob } from '../../jobs/job.ts';
@@ -17,8 +18,9 @@ import { defineLogCommand } from './definition.ts';
  */
 export function joinShared(changes: ChangeSet, key: string | undefined): CommandResult | null {
   const id = key === undefined ? undefined : changes.state.shared.get(key);
-  const job = id === undefined ? undefined : changes.state.jobs.get(id);
-  if (job?.shared === undefined) return null;
+  if (id === undefined) return null;
+  const job = changes.state.jobs.get(id);
+  assert(job?.shared !== undefined, 'the index of share keys lists only unfinished jobs that are shared');
   if (isBeingCancelled(job)) {
     changes.putJob(job, shareJob(job, null, changes.now));
     return null;

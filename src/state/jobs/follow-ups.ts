@@ -1,4 +1,4 @@
-import { unreachable } from '../../base/errors.ts';
+import { assert, unreachable } from '../../base/errors.ts';
 import type { JobId } from '../../base/ids.ts';
 import { isRefusal } from '../../base/refusal.ts';
 import { isUnmet, type UnfinishedJob } from '../../jobs/job.ts';
@@ -21,7 +21,7 @@ export function carryOutFollowUps(changes: ChangeSet): void {
   let left = FOLLOW_UPS_PER_ENTRY;
   for (let first = followUpOrder.first(); first !== null && left > 0; first = followUpOrder.first()) {
     const record = followUps.get(first.key);
-    if (record === undefined) return;
+    assert(record !== undefined, 'the order of follow-ups lists only stored ones');
     const { part, cost } = nextPart(changes, record, left);
     left -= Math.max(1, cost);
     if (part.length === 0) changes.removeFollowUp(first.key);
@@ -43,7 +43,9 @@ export function cancelWithChildren(changes: ChangeSet, id: JobId, by: string): v
 
 function carryOut(changes: ChangeSet, record: FollowUpRecord, part: readonly JobId[]): void {
   const { jobs } = changes.state;
-  const last = jobs.get(part.at(-1) as JobId)?.sequence ?? 0;
+  const lastId = part.at(-1);
+  const last = lastId === undefined ? undefined : jobs.get(lastId)?.sequence;
+  assert(last !== undefined, 'a part of a follow-up consists of unfinished jobs');
   switch (record.kind) {
     case 'dependents':
       changes.putFollowUp({ ...record, after: last });

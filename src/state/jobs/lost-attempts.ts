@@ -1,3 +1,4 @@
+import { assert } from '../../base/errors.ts';
 import type { JobId, NodeId } from '../../base/ids.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { isFinal, type LiveJob } from '../../jobs/job.ts';
@@ -127,7 +128,11 @@ function lose(
 
 function attemptsAt({ allocations, jobs }: ClusterState, runner: NodeId): LiveJob[] {
   const ids = [...(allocations.get(runner)?.jobs ?? [])].toSorted();
-  return ids.map((id) => jobs.get(id)).filter((job) => job !== undefined && isLive(job));
+  return ids.map((id) => {
+    const job = jobs.get(id);
+    assert(job !== undefined && isLive(job), 'a runner holds only live jobs');
+    return job;
+  });
 }
 
 /**

@@ -1,3 +1,4 @@
+import { assert } from '../../base/errors.ts';
 import type { GroupId, JobId, NodeId } from '../../base/ids.ts';
 import type { Refusal } from '../../base/refusal.ts';
 import type { Moment } from '../../base/time.ts';
@@ -90,6 +91,9 @@ export class ChangeSet extends TableChanges {
    */
   putJob(before: Job | null, next: Job): void {
     if (before === next) return;
+    assert(before === null || before.id === next.id, 'a job keeps its id');
+    const isEntering = before === null || isFinal(before);
+    assert(!isEntering || !this.state.jobs.has(next.id), 'a new or revived job replaces no unfinished one');
     const job = before !== null && isLive(before) ? this.#applyInterruption(before, next) : next;
     if (before !== null && isUnmet(before) && isUnmet(job) && before.shared === job.shared) {
       return this.#putMetDependency(before, job);
@@ -332,8 +336,10 @@ export class ChangeSet extends TableChanges {
   #passRoomToSuccessor({ id, current }: LiveJob): void {
     const { jobs, successors } = this.state;
     const next = successors.get(id);
-    const job = next === undefined ? undefined : jobs.get(next);
-    if (job !== undefined && isLive(job)) this.putJob(job, takeOverRoom(job, current, this.now));
+    if (next === undefined) return;
+    const job = jobs.get(next);
+    assert(job !== undefined && isLive(job), 'the index of successors lists only live jobs');
+    this.putJob(job, takeOverRoom(job, current, this.now));
   }
 
   /** Queues the jobs that can now acquire these semaphores. */

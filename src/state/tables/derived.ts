@@ -118,6 +118,7 @@ export function enterJob(state: ClusterState, job: UnfinishedJob): void {
 
 /** Removes a job from everything that is derived from jobs. This is the reverse of `enterJob`. */
 export function leaveJob(state: ClusterState, job: UnfinishedJob): void {
+  assert(state.counts[job.state] > 0, 'a job that leaves a state was counted in it');
   state.counts[job.state] -= 1;
   state.relations.leave(job);
   state.nested.leave(job);
@@ -154,7 +155,8 @@ function enterClaim(state: ClusterState, job: QueuedJob, claim: Claim): void {
 
 function leaveClaim(state: ClusterState, job: QueuedJob, { runner }: Claim): void {
   const allocation = allocationOf(state, runner);
-  allocation.claims?.delete(job.id);
+  const wasClaimed = allocation.claims?.delete(job.id) === true;
+  assert(wasClaimed, 'a claim that ends was known at its runner');
   if (allocation.claims?.size === 0) delete allocation.claims;
   state.runnerIndex.change(allocation);
   state.due.delete('claim', job.id);
@@ -162,6 +164,7 @@ function leaveClaim(state: ClusterState, job: QueuedJob, { runner }: Claim): voi
 
 function reserve(state: ClusterState, job: LiveJob): void {
   const allocation = allocationOf(state, job.current.runner);
+  assert(!allocation.jobs.has(job.id), 'an attempt is counted at its runner only once');
   const { takesOverFrom } = job.current;
   if (takesOverFrom === undefined) allocation.free = subtract(allocation.free, job.plan.demand);
   else state.successors.set(takesOverFrom.job, job.id);
@@ -178,6 +181,7 @@ function reserve(state: ClusterState, job: LiveJob): void {
 
 function release(state: ClusterState, job: LiveJob): void {
   const allocation = allocationOf(state, job.current.runner);
+  assert(allocation.jobs.has(job.id), 'an attempt that leaves a runner was counted there');
   const { takesOverFrom } = job.current;
   if (takesOverFrom === undefined) allocation.free = add(allocation.free, job.plan.demand);
   else state.successors.delete(takesOverFrom.job);

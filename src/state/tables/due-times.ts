@@ -1,3 +1,4 @@
+import { assert } from '../../base/errors.ts';
 import { compareText } from '../../base/text.ts';
 import type { Timestamp } from '../../base/time.ts';
 
@@ -52,7 +53,8 @@ export class DueTimes<Kind extends string = string> {
     sameKind?.delete(key);
     const last = this.#heap.pop();
     const lastAt = this.#times.pop();
-    if (last !== undefined && lastAt !== undefined && last !== item) this.#settle(last, lastAt, item.place);
+    assert(last !== undefined && lastAt !== undefined, 'a known item is in the heap');
+    if (last !== item) this.#settle(last, lastAt, item.place);
   }
 
   get(kind: Kind, key: string): Timestamp | null {

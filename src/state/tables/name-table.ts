@@ -1,3 +1,4 @@
+import { assert } from '../../base/errors.ts';
 import { CACHE_SPACE, type ContentName, expiryOfName } from '../../content/content-name.ts';
 import { ManifestLinks } from '../../content/images/manifest-links.ts';
 import { NamedBytes } from '../../projects/stored-bytes.ts';
@@ -82,6 +83,7 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   #countLasting(name: ContentName, by: 1 | -1): void {
     if (kindOfName(name) !== null) return;
     this.lasting.contentNames += by;
+    assert(this.lasting.contentNames >= 0, 'a lasting name that is removed was counted');
     this.lasting.allContentParts += by * name.parts.length;
     if (by === 1) this.lasting.bytes.add(name);
     else this.lasting.bytes.remove(name);
@@ -116,8 +118,9 @@ class CachesByUse {
   }
 
   remove(key: string, { space, project, bytes }: ContentName): void {
-    const known = space === CACHE_SPACE ? this.#projects.get(project) : undefined;
-    if (known === undefined) return;
+    if (space !== CACHE_SPACE) return;
+    const known = this.#projects.get(project);
+    assert(known !== undefined, 'a cache that is removed was counted for its project');
     known.bytes -= bytes;
     known.uses.delete('contentName', key);
     if (known.uses.size === 0) this.#projects.delete(project);

@@ -1,3 +1,4 @@
+import { assert } from '../../base/errors.ts';
 import { type Place, SortedKeys } from './sorted-keys.ts';
 
 export type IndexTerm = string | number;
@@ -79,7 +80,8 @@ export class RecordIndex<Value> {
 
   #remove(term: IndexTerm, key: string, value: Value): void {
     const keys = this.#keysOf(term);
-    if (keys === null || keys.size === 1) this.#terms.delete(term);
+    assert(keys !== null, 'an index has the term of each record of its table');
+    if (keys.size === 1) this.#terms.delete(term);
     else keys.deleteAt(this.#placeOf(key, value));
   }
 

@@ -130,6 +130,7 @@ export class Relations {
     return keys.map((key) => {
       const semaphore = this.#semaphore(key);
       semaphore.leased += change;
+      assert(semaphore.leased >= 0, 'a leased permit that is returned was taken');
       if (semaphore.isIdle) this.#semaphores.delete(key.key);
       return { why: key.why, semaphore };
     });

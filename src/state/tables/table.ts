@@ -1,4 +1,5 @@
 import { compactValue } from '../../base/compact-value.ts';
+import { assert } from '../../base/errors.ts';
 import type { Timestamp } from '../../base/time.ts';
 import type { ChangeEvent } from './change-event.ts';
 import type { Counting } from './holdings.ts';
@@ -46,6 +47,7 @@ export class Table<Name extends TableName, Key extends string, Value> extends Ma
   withIndexes<Index extends string>(
     rules: Readonly<Record<Index, IndexRule<Value>>>,
   ): this & { readonly by: Readonly<Record<Index, RecordIndex<Value>>> } {
+    assert(this.size === 0, 'indexes are added before the first record');
     const indexes = Object.entries<IndexRule<Value>>(rules).map(
       ([name, rule]) => [name, new RecordIndex(this, rule)] as const,
     );
