@@ -12,7 +12,7 @@ import {
   toGitlabConnectionView,
 } from './gitlab-view.ts';
 
-/** The GitLab servers that the cluster is a runner of. */
+// These endpoints manage the GitLab servers for which the cluster acts as a runner.
 
 export const listGitlabConnections = endpoint({
   method: 'GET',
@@ -47,6 +47,7 @@ export interface ConnectionRequest {
   readonly body: z.output<typeof gitlabConnectionSettings>;
 }
 
+/** Builds the log command that stores a connection, with its runner token encrypted. */
 export function connectionCommand(
   { params: { name }, body: { token, job, ...settings } }: ConnectionRequest,
   { seal }: CommandContext,

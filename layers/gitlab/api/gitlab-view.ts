@@ -34,7 +34,7 @@ const common = {
   defaultImage: z.exactOptional(imageName).describe('The image of jobs that name none. Needs level 5.'),
   privileged: z
     .exactOptional(z.literal(true))
-    .describe('Its jobs may use `docker:dind`, which makes them root on their machines.'),
+    .describe('The jobs of this server may use `docker:dind`, which makes them root on their machines.'),
 };
 
 function isServer(given: string): boolean {
@@ -77,7 +77,8 @@ export type GitlabConnectionView = Wire<typeof gitlabConnectionView>;
 
 export function toGitlabConnectionView(connection: GitlabConnection, jobs: number): GitlabConnectionView {
   const { name, url, ca, defaultImage, maxJobs, template: job, privileged, problem, closing } = connection;
-  const state = closing === true ? 'closing' : problem === null ? 'connected' : 'failing';
+  const stateWhileOpen = problem === null ? 'connected' : 'failing';
+  const state = closing === true ? 'closing' : stateWhileOpen;
   return {
     name,
     url,

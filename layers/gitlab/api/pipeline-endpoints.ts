@@ -33,7 +33,7 @@ import { GitlabTables } from '../state/tables.ts';
 import { jobDefinitionView, pipelineJobsView, pipelineView, startedJobsView, toPipelineView } from './pipeline-view.ts';
 import { endpoint, jsonBody } from '../../../src/api/endpoints/endpoint.ts';
 
-/** Pipelines, which the leader advances. The id of a pipeline is that of its group. */
+// These endpoints manage pipelines, which the leader advances. The id of a pipeline is that of its group.
 
 const pipeline = { 200: { description: 'The pipeline.', schema: pipelineView } };
 const started = { 200: { description: 'The pipeline, and the jobs that were started.', schema: startedJobsView } };
@@ -79,7 +79,7 @@ export const createPipeline = endpoint({
           `at most ${LIMITS.jobSecrets} secrets (jobSecrets)`,
         )
         .optional()
-        .describe('Its private variables, by the names that its plan uses. They are removed with the pipeline.'),
+        .describe('The private variables, by the names that the plan uses. They are removed with the pipeline.'),
     }),
   ),
   headers: keyHeaders,
@@ -129,6 +129,7 @@ export const listPipelines = endpoint({
   responses: { 200: { description: 'One page of the list.', schema: pageSchema(pipelineView) } },
 });
 
+/** Describes which pipelines a list query selects, and which indexes narrow the search for them. */
 export function pipelineListing(
   state: ClusterState,
   query: z.output<NonNullable<typeof listPipelines.query>>,
@@ -151,14 +152,17 @@ export function pipelineListing(
         ? undefined
         : [...withSimilarId(by, search), by.name.of(search), by.number.of(parsePipelineNumber(search)?.number ?? 0)],
     ],
-    matches: (one) =>
-      (number === undefined || one.number === number) &&
-      (ref === undefined || one.ref === ref) &&
-      (commit === undefined || one.commit?.startsWith(commit) === true) &&
-      (origin === undefined || one.origin?.startsWith(origin) === true) &&
-      (status === undefined || status.includes(one.status)) &&
-      (job === undefined || one.job === job) &&
-      (search === undefined || one.name === search || pipelineName(one) === search || matchesId(one.id, search)),
+    matches: (listed) =>
+      (number === undefined || listed.number === number) &&
+      (ref === undefined || listed.ref === ref) &&
+      (commit === undefined || listed.commit?.startsWith(commit) === true) &&
+      (origin === undefined || listed.origin?.startsWith(origin) === true) &&
+      (status === undefined || status.includes(listed.status)) &&
+      (job === undefined || listed.job === job) &&
+      (search === undefined ||
+        listed.name === search ||
+        pipelineName(listed) === search ||
+        matchesId(listed.id, search)),
     before: ({ id }) => cursor === undefined || id < cursor,
   };
 }
@@ -284,7 +288,10 @@ export const cancelPipeline = endpoint({
   answer: (state, { params }) => toPipelineView(findPipeline(state, params.id)),
 });
 
-/** @throws Rejection `notFound` */
+/**
+ * Returns the pipeline with this id.
+ * @throws Rejection `notFound`
+ */
 export function findPipeline(state: Pick<ClusterState, 'of'>, id: GroupId | undefined): Pipeline {
   const found = id === undefined ? undefined : state.of(GitlabTables).pipelines.get(id);
   if (found === undefined) throw new Rejection('notFound', `no pipeline has the id ${id ?? ''}`);

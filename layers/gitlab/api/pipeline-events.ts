@@ -5,7 +5,7 @@ import { toPipelineView } from './pipeline-view.ts';
 export const pipelineEvents: EventRules<'pipeline'> = {
   view: ({ pipeline }) => pipeline && toPipelineView(pipeline),
 
-  /** The filter `group` has the id of a pipeline. No other filter for jobs matches one. */
+  /** The filter `group` selects a pipeline by its id. The other filters for jobs match no pipeline. */
   matches({ id, pipeline }, { group, project, ...filter }) {
     if ((group !== undefined && group !== id) || narrowsToJobs(filter)) return false;
     if (pipeline === null) return project === undefined && filter.sees === undefined;

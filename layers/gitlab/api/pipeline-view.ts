@@ -17,7 +17,7 @@ export const pipelineView = z
     project: z.string(),
     name: text,
     number: count.optional().describe('Counts the pipelines of its project from 1. Absent below level 4.'),
-    title: z.string().optional().describe('Its `workflow:name`, or else the title of its commit.'),
+    title: z.string().optional().describe('The `workflow:name` of the pipeline, or else the title of its commit.'),
     record: z.string().describe('The digest of the blob with its plan.'),
     commit: text,
     ref: text,
@@ -30,7 +30,7 @@ export const pipelineView = z
       .describe('How many of its jobs have each status, those of child pipelines included.'),
     problem: text.describe('Why it cannot advance.'),
     createdBy: z.string(),
-    owner: z.string().describe('Its jobs are submitted with the rights of this principal.'),
+    owner: z.string().describe('The principal with whose rights the jobs are submitted.'),
     createdAt: time,
     finishedAt: time.nullable(),
     expiresAt: time.describe('When it is removed at the latest.'),
@@ -51,7 +51,7 @@ export const pipelineJobView = z
     status: z.enum(PIPELINE_JOB_STATUSES),
     allowFailure: z.boolean().describe('Others continue although it failed, or although it waits to be played.'),
     environment: text,
-    confirmation: z.string().optional().describe('Its `manual_confirmation`, to show before it is played.'),
+    confirmation: z.string().optional().describe('The `manual_confirmation` to show before the job is played.'),
     job: text.describe('The id of its job in the cluster. Null: it was not submitted.'),
     attempts: count,
     exitCode: z.int().nullable(),
@@ -74,7 +74,7 @@ export const commitView = z
   .object({
     sha: z.string(),
     author: text.describe('As `NAME <EMAIL>`.'),
-    url: text.describe('Its page at the server of the repository, with http or https. Null: no server is known.'),
+    url: text.describe('The http or https URL of the page of the commit, or null if no server is known.'),
   })
   .meta({ id: 'Commit' });
 export type CommitView = Wire<typeof commitView>;
@@ -101,7 +101,7 @@ export const jobDefinitionView = z
 export type JobDefinitionView = Wire<typeof jobDefinitionView>;
 
 export const pipelineJobsView = z.object({
-  status: z.enum(PIPELINE_JOB_STATUSES).describe('Of the whole pipeline, computed from the same jobs.'),
+  status: z.enum(PIPELINE_JOB_STATUSES).describe('The status of the whole pipeline, computed from the same jobs.'),
   stages: z.array(z.object({ name: z.string(), status: z.enum(PIPELINE_JOB_STATUSES) })).describe('In their order.'),
   commit: commitView.optional().describe('Absent: the pipeline runs for a folder without commits.'),
   items: z.array(pipelineJobView),
@@ -143,7 +143,7 @@ export type PipelineSettingsView = Wire<typeof pipelineSettingsView>;
 
 export function toPipelineView(pipeline: Pipeline): PipelineView {
   const { id, project, name, record, commit, ref, source, origin, job, status, problem, createdBy } = pipeline;
-  const counts = PIPELINE_JOB_STATUSES.map((one) => [one, pipeline.counts[one] ?? 0]);
+  const counts = PIPELINE_JOB_STATUSES.map((jobStatus) => [jobStatus, pipeline.counts[jobStatus] ?? 0]);
   return {
     id,
     project,

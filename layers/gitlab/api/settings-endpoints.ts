@@ -13,7 +13,7 @@ import { consistency, projectField as project } from '../../../src/api/fields/fi
 import { pipelineSettingsView, toPipelineSettingsView } from './pipeline-view.ts';
 import { endpoint, jsonBody } from '../../../src/api/endpoints/endpoint.ts';
 
-/** What all pipelines of a project get. No response contains a private value. */
+// These endpoints manage the settings that all pipelines of a project get. No response contains a private value.
 
 const settings = { 200: { description: 'The settings.', schema: pipelineSettingsView } };
 
@@ -106,7 +106,10 @@ export const deletePipelineSettings = endpoint({
   command: ({ query }) => ({ kind: 'deletePipelineSettings', project: query.project }),
 });
 
-/** An empty value has nothing to hide, and rules must be able to see that it is empty. */
+/**
+ * Returns whether a variable is stored as a secret. An empty value never is: it has nothing to hide, and rules must be
+ * able to see that it is empty.
+ */
 function isPrivate(given: {
   readonly value: string;
   readonly private?: boolean | undefined;

@@ -20,7 +20,10 @@ const S_IFLNK = 0o120000;
 const S_IFREG = 0o100000;
 const S_IFDIR = 0o040000;
 
-/** Contents are read on demand. `size` is the uncompressed size in bytes, and `path` has no trailing slash. */
+/**
+ * An entry of a zip archive, whose contents are read on demand. `size` is the uncompressed size in bytes, and `path`
+ * has no trailing slash.
+ */
 export type ZipEntry = { readonly path: string; readonly size: number; readonly mtime?: Date } & (
   | { readonly kind: 'directory'; readonly permissions?: number }
   | { readonly kind: 'symlink'; readonly target: () => Promise<string> }
@@ -30,7 +33,10 @@ export type ZipEntry = { readonly path: string; readonly size: number; readonly 
 /** The modification time of the entries that have none. */
 type ZipTime = Pick<Partial<yazl.Options>, 'mtime' | 'forceDosTimestamp'>;
 
-/** Writes an archive while it is read, with one open file at a time. The stream fails with the errors of the entries. */
+/**
+ * Returns a stream that produces the archive as it is read, with one file open at a time. If an entry cannot be read or
+ * written, the stream fails with that error.
+ */
 export function writeZip(entries: Iterable<ZipEntry> | AsyncIterable<ZipEntry>, defaultTime: ZipTime): Readable {
   const zip = new yazl.ZipFile();
   const output = zip.outputStream as Readable;
@@ -58,7 +64,10 @@ export function writeZip(entries: Iterable<ZipEntry> | AsyncIterable<ZipEntry>, 
   return output;
 }
 
-/** yazl would silently turn a backslash into a slash. @throws Rejection `invalidRequest` */
+/**
+ * Checks that an archive can store the path. yazl would silently turn a backslash into a slash.
+ * @throws Rejection `invalidRequest`
+ */
 function expectWritable({ path }: ZipEntry): void {
   if (!/\\|^[A-Za-z]:/.test(path)) return;
   const reason = 'its name has a backslash, or begins like a drive of Windows';
@@ -67,13 +76,16 @@ function expectWritable({ path }: ZipEntry): void {
 
 export interface ZipReader extends Disposable {
   /**
-   * Can be iterated once. Paths and targets of links are valid in a tree, and contents have the size and the checksum
-   * that the archive declares; otherwise reading them fails as `openZip` does.
+   * The entries, which can be iterated once. Their paths and link targets are valid in a tree, and their contents have
+   * the size and checksum that the archive declares. Otherwise reading them fails with the errors of `openZip`.
    */
   readonly entries: AsyncIterable<ZipEntry>;
 }
 
-/** @throws Rejection `invalidRequest` for a malformed archive, `tooLarge` beyond the limits of trees; a system error */
+/**
+ * Opens an archive for reading.
+ * @throws Rejection `invalidRequest` for a malformed archive, `tooLarge` beyond the limits of trees; or a system error
+ */
 export async function openZip(file: string): Promise<ZipReader> {
   // yauzl would change names that are not UTF-8 or have a backslash.
   const options = { lazyEntries: true, autoClose: false, decodeStrings: false };
@@ -96,7 +108,7 @@ async function* readEntries(zip: yauzl.ZipFile): AsyncGenerator<ZipEntry, void> 
   }
 }
 
-/** Null for the root itself, `./`. */
+/** Validates and converts an entry. Returns null for the entry of the root folder, `./`. */
 function readEntry(zip: yauzl.ZipFile, entry: yauzl.Entry): ZipEntry | null {
   const name = decodeExactly(entry.fileNameRaw, 'the name');
   if (name.startsWith('/')) throw malformed(`${JSON.stringify(name)} is an absolute path`);
@@ -148,7 +160,10 @@ function decodeExactly(bytes: Buffer, what: string): string {
   throw malformed(`${what} ${JSON.stringify(shorten(text))} is not UTF-8`);
 }
 
-/** Everything is the fault of the archive, except the errors of the disk. */
+/**
+ * Rethrows an error of reading as a malformed archive. System errors, and rejections other than `invalidTree`, pass
+ * unchanged.
+ */
 function throwMalformed(error: unknown): never {
   if (!(error instanceof Error) || 'syscall' in error) throw error;
   throw error instanceof Rejection && error.code !== 'invalidTree' ? error : malformed(error.message);
@@ -159,11 +174,11 @@ function malformed(reason: string): Rejection {
 }
 
 /**
- * Prepares an archive of a folder of inputs. These have no modification times, so they get the earliest that the format
- * has.
+ * Prepares an archive of a folder of inputs. Inputs have no modification times, so the entries get the earliest time
+ * that the format can store.
  * @param access `writable` lets the owner write to the files
- * @returns a function that writes it
- * @throws Rejection `invalidRequest` for a name that an archive cannot have; a system error
+ * @returns a function that writes the archive
+ * @throws Rejection `invalidRequest` for a name that an archive cannot store; or a system error
  */
 export async function zipFolder(folder: string, access: 'readOnly' | 'writable' = 'writable'): Promise<() => Readable> {
   const entries = await Array.fromAsync(walk(folder, '', access === 'writable' ? 0o200 : 0));
@@ -196,10 +211,11 @@ export interface UnzipLimit {
 }
 
 /**
- * Extracts an archive into an empty folder. Symbolic links are created last, so that nothing is written through them.
- * A link replaces the entries behind it, which a runner adds when a pattern leads through the link.
- * @param targetFor what a link points to instead; it is called when all files exist and no link does
- * @throws as `openZip`
+ * Extracts an archive into an empty folder. Symbolic links are created last, so that nothing is written through them. A
+ * link replaces the entries below its path, which a runner adds when a pattern leads through the link.
+ * @param targetFor maps the target of a link in the archive to the target to create. It is called after all files exist
+ * and before any link does.
+ * @throws the same errors as `openZip`
  */
 export async function unzip(
   archive: string,
@@ -227,6 +243,7 @@ export async function unzip(
     for (const link of links) link.target = await targetFor(link.target);
     // With the longest path first, no folder above a link has become a link yet.
     for (const { path, target } of links.toSorted((a, b) => b.path.length - a.path.length)) {
+      // Usually nothing exists at the path, so `lstat` fails. `symlink` reports any other problem with the path.
       if ((await lstat(path).catch(() => null))?.isDirectory() === true) await rm(path, { recursive: true });
       await symlink(target, path);
     }
@@ -235,11 +252,11 @@ export async function unzip(
   }
 }
 
-/** Null if the archive is not at fault. */
+/** Returns the rejection for a file system error that a path in the archive caused, or null for any other error. */
 function causedByPath(error: unknown): Rejection | null {
   const code = errorCode(error);
   if (code === 'EEXIST' || code === 'ENOTDIR') return malformed('it contains a path twice');
-  // The path of the folder comes in addition to that in the archive.
+  // A path that is valid in the archive can become too long when the path of the folder is prepended.
   return code === 'ENAMETOOLONG'
     ? new Rejection('tooLarge', 'a path in the archive is too long to be extracted')
     : null;

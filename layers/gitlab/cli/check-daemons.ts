@@ -9,8 +9,8 @@ import type { CheckOptions, RunOptions } from './read-settings.ts';
 type Options = CheckOptions & Pick<RunOptions, 'queue' | 'constraint'>;
 
 /**
- * Replaces the warnings about Docker daemons by the cluster's reasons to refuse their privileges. Without an answer,
- * the warnings stay.
+ * Asks the cluster whether it would grant privileges to each Docker daemon that has a warning. The warning is dropped
+ * if so, and replaced by the cluster's reason if not. It stays unchanged if the cluster does not answer.
  */
 export async function checkDaemons(
   context: ActionContext,
@@ -21,8 +21,8 @@ export async function checkDaemons(
   const signal = AbortSignal.timeout(LIMITS.pipelineSettingsWaitMs);
   const remaining = warnings.filter((warning) => !isDaemonWarning(warning));
   for (const { daemon: image, ...warning } of warnings.filter(isDaemonWarning)) {
-    const place = { project, queue, constraints: [...constraint], resources: { cpu: 0 } };
-    const body = withPrivilegedDaemons({ ...place, command: [], image, services: [{ image }] });
+    const placement = { project, queue, constraints: [...constraint], resources: { cpu: 0 } };
+    const body = withPrivilegedDaemons({ ...placement, command: [], image, services: [{ image }] });
     try {
       if (options.settings === false) remaining.push(warning);
       else await connect(context, options, { unreachableMs: 0 }).call('POST /v1/capacity', { body, signal });

@@ -3,7 +3,10 @@ import { UsageError } from '../../../node/client/usage-error.ts';
 import type { JobState } from '../pipelines/run/pipeline-state.ts';
 import { type ActionContext, plain } from '../../../node/cli/index.ts';
 
-/** Shows the `manual_confirmation` of the jobs, and asks for it in a terminal. @throws UsageError unless it is given */
+/**
+ * Shows the `manual_confirmation` of the jobs and, in a terminal, asks the user to confirm.
+ * @throws UsageError unless the user confirms, or has passed --yes
+ */
 export async function confirmPlay(
   context: ActionContext,
   name: string,

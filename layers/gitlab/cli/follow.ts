@@ -24,8 +24,10 @@ import { LiveOutput } from './live-output.ts';
 import type { ResumeOptions } from './read-settings.ts';
 import { runResult, type Warning } from './results.ts';
 
+/** The end of the message about a feature that requires the cluster to advance pipelines. */
 export const NEEDS_LEVEL = 'needs a cluster at level 3 (version 0.3)';
 
+/** The notice after an error, by who advances the pipeline. The command that resumes the pipeline follows it. */
 const AFTER_AN_ERROR: Readonly<Record<Controller, string>> = {
   cluster: 'the pipeline was not cancelled; to watch it',
   command: 'no more jobs will start until you run',
@@ -34,7 +36,7 @@ const AFTER_AN_ERROR: Readonly<Record<Controller, string>> = {
 /** A pipeline that a command has just started or continued. */
 export interface Continued extends ActivePipeline {
   readonly controller: Controller;
-  /** Its state before the command has changed it. The output of the jobs that had ended by then is not shown. */
+  /** The state before the command changed the pipeline. The output of jobs that had ended by then is not shown. */
   readonly before: PipelineState;
   /** The jobs that the user named: the exit code is 0 only if they succeed. */
   readonly required: readonly string[];
@@ -49,7 +51,7 @@ export function follow(context: ActionContext, pipeline: Continued, options: Res
   const { run, controller, required } = pipeline;
   const { id, name } = run.group;
   const isIdEnough = options.detach && context.format === 'text';
-  // It only adds the number and the title, so its failure must not end the command.
+  // The summary only adds the number and the title, so a failure to read it must not end the command.
   const described = findSummary(run.client, id).catch(() => null);
   const print = async (problem: string | null): Promise<void> => {
     const summary = await described;
@@ -87,7 +89,10 @@ export function follow(context: ActionContext, pipeline: Continued, options: Res
   return untilInterrupted(context, work, async (exitCode) => exitCode);
 }
 
-/** A closed terminal must neither cancel a pipeline nor end a command under `nohup`, which Node does not respect. */
+/**
+ * Returns a context that ignores SIGHUP until it is disposed. Closing a terminal must not cancel a pipeline, nor end a
+ * command under `nohup`, which Node does not respect.
+ */
 export function ignoringHangups(context: ActionContext): ActionContext & Disposable {
   const onSignal: ActionContext['onSignal'] = (listener) =>
     context.onSignal((signal) => {
@@ -98,12 +103,15 @@ export function ignoringHangups(context: ActionContext): ActionContext & Disposa
   return { ...context, onSignal, [Symbol.dispose]: () => void process.off('SIGHUP', ignore) };
 }
 
-/** The jobs that a job's token submits become its children, so they cannot be jobs of a pipeline. */
+/**
+ * Returns whether the command's token can submit the jobs of a pipeline. A job token cannot, because the jobs that it
+ * submits become children of its job.
+ */
 export function canStartJobs({ env }: ActionContext, { token }: ResumeOptions): boolean {
   return !(token ?? env['QUORATE_TOKEN'] ?? '').trim().startsWith('qjob_');
 }
 
-/** Prints the events that are messages for the user, and adds the warnings among them to a list. */
+/** Returns a listener that prints the events that are messages for the user, and appends warnings to `warnings`. */
 export function eventPrinter(context: ActionContext, warnings: Warning[]): (event: PipelineEvent) => void {
   return (event) => {
     if (event.kind === 'warning') warnings.push({ message: event.message });
@@ -136,7 +144,7 @@ function awaitedIn(state: PipelineState): Awaited {
   const live = allJobs(state).flatMap((job) => {
     const { view, child } = job;
     if (view === null || isFinalView(view)) return [];
-    // Once a trigger job has its turn, the jobs of its child pipeline stand for it.
+    // Once a trigger job no longer waits to start, the jobs of its child pipeline are reported in its place.
     if (child !== null && view.state !== 'queued' && view.waitsFor?.why !== 'resourceGroup') return [];
     return [{ id: view.id, name: fullName(job), state: view.state }];
   });
@@ -161,7 +169,7 @@ function describeEvent(event: Exclude<PipelineEvent, { readonly kind: 'state' }>
   }
 }
 
-/** A failure of the stream is reported when it is flushed. */
 function printNotice({ print }: ActionContext, text: string): void {
+  // A failure of the stream is reported when the stream is flushed.
   print({ note: `quorate: ${plain(text)}` }).catch(() => undefined);
 }

@@ -11,11 +11,12 @@ import { LABELS } from '../pipelines/run/record.ts';
 import { hasEnded } from '../pipelines/run/status.ts';
 import { statusOf, timeOf } from './results.ts';
 
-/** The logs of further jobs are shown when one of these has ended. */
+/** The number of logs that are followed at once. Further logs are shown as earlier ones end. */
 const MAX_FOLLOWED_LOGS = 128;
 const NAME_COLUMNS = 32;
 
-interface Shown {
+/** How much of a job's output has been queued for writing. */
+interface ShownJob {
   attempts: number;
   hasEnded: boolean;
   /** Settles when everything known about the job is written. */
@@ -28,13 +29,13 @@ export class LiveOutput implements Disposable {
   readonly #output: Output;
   readonly #logs: 'all' | 'failed';
   readonly #width: number;
-  readonly #shown = new Map<string, Shown>();
+  readonly #shown = new Map<string, ShownJob>();
   readonly #following = new Semaphore(MAX_FOLLOWED_LOGS);
   /** Each write that waits for a slow reader adds listeners to the stream, and Node warns about more than ten. */
   readonly #writing = new Semaphore(1);
   readonly #stop = new AbortController();
 
-  /** @param before jobs that have ended in this state are not shown */
+  /** Jobs that have already ended in the state `before` are not shown. */
   constructor(
     client: QuorateClient,
     output: Output,
@@ -48,7 +49,7 @@ export class LiveOutput implements Disposable {
       NAME_COLUMNS,
       jobs.reduce((widest, job) => Math.max(widest, widthOf(fullName(job))), 0),
     );
-    for (const { view, status } of jobs) if (view !== null && hasEnded(status)) this.#of(view).hasEnded = true;
+    for (const { view, status } of jobs) if (view !== null && hasEnded(status)) this.#shownJob(view).hasEnded = true;
   }
 
   show(state: PipelineState): void {
@@ -63,16 +64,16 @@ export class LiveOutput implements Disposable {
     this.#stop.abort();
   }
 
-  #of({ id }: JobView): Shown {
+  #shownJob({ id }: JobView): ShownJob {
     return this.#shown.getOrInsertComputed(id, () => ({ attempts: 0, hasEnded: false, written: Promise.resolve() }));
   }
 
   #showJob(job: JobState, view: JobView): void {
-    const shown = this.#of(view);
+    const shown = this.#shownJob(view);
     if (shown.hasEnded) return;
     const append = (write: () => Promise<void>): void => {
       shown.written = shown.written.then(write);
-      // `flush` reports it.
+      // `flush` reports the error. This handler only prevents an unhandled rejection until then.
       shown.written.catch(() => undefined);
     };
     const hasLog = view.spec.labels?.[LABELS.child] === undefined && (this.#logs === 'all' || job.status === 'failed');
@@ -81,7 +82,7 @@ export class LiveOutput implements Disposable {
       append(() => this.#following.run(() => this.#showAttempt(job, view, attempt)));
     }
     shown.hasEnded = hasEnded(job.status);
-    if (shown.hasEnded) append(() => this.#write(job, [this.#endOf(job, view)]));
+    if (shown.hasEnded) append(() => this.#write(job, [this.#formatEnd(job, view)]));
   }
 
   async #showAttempt(job: JobState, { id, attempts }: JobView, attempt: number): Promise<void> {
@@ -93,7 +94,7 @@ export class LiveOutput implements Disposable {
       for await (const lines of logLines(log))
         await this.#write(
           job,
-          lines.map((line) => this.#visible(line)),
+          lines.map((line) => this.#visibleText(line)),
         );
     } catch (error) {
       if (!isClientError(error)) throw error;
@@ -101,19 +102,22 @@ export class LiveOutput implements Disposable {
     }
   }
 
-  #endOf(job: JobState, view: JobView): string {
+  #formatEnd(job: JobState, view: JobView): string {
     const time = job.child === null ? timeOf(view) : '';
     const failure = job.child === null ? plain(describeEnd(view)) : 'failed';
     const end = job.status === 'failed' ? `${failure}${job.optional ? ' (allowed)' : ''}` : statusOf(job);
-    // Such as a cache that was not stored, or fields of its image that had no effect.
+    // The reason of a successful job reports, for example, a cache that was not stored or image fields without effect.
     const note = job.status === 'success' && view.reason !== null ? `: ${plain(view.reason)}` : '';
     return (
       this.#output.paint(job.status === 'failed' ? 'red' : 'bold', time === '' ? end : `${end} after ${time}`) + note
     );
   }
 
-  /** A carriage return would overwrite the name of the job. GitLab's markers of sections end with one, too. */
-  #visible(line: string): string {
+  /**
+   * Returns the text after the last carriage return, which would otherwise overwrite the name of the job. This also
+   * removes GitLab's section markers, which end with a carriage return.
+   */
+  #visibleText(line: string): string {
     const last = line.split('\r').findLast((part) => part !== '') ?? '';
     return this.#output.isTerminal ? last : stripVTControlCharacters(last);
   }

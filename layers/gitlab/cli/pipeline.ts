@@ -61,7 +61,7 @@ import {
   unusedSettings,
 } from './stored-settings.ts';
 
-/** `failure` says why the settings could not be read */
+/** The stored settings for a run. `failure` is the error that kept them from being read. */
 type RunSettings = StoredSettings & { readonly failure?: ClientError };
 
 export const pipeline: Action<typeof PIPELINE> = {
@@ -106,11 +106,10 @@ export const pipeline: Action<typeof PIPELINE> = {
     });
   },
   async retry(context, { job, id }, options) {
-    const isAlone = id === undefined && job !== undefined;
-    const [name, which] =
-      isAlone && (await meansPipeline(connect(context, options), job, options.directory))
-        ? [undefined, job]
-        : [job, id];
+    const isOnlyOperand = id === undefined && job !== undefined;
+    const namesPipeline = isOnlyOperand && (await meansPipeline(connect(context, options), job, options.directory));
+    const name = namesPipeline ? undefined : job;
+    const which = namesPipeline ? job : id;
     const run = await openRun(context, which, options);
     const jobs = name === undefined ? undefined : [name];
     // The node refuses the same requests, but without distinguishing a wrong name from a wrong state.
@@ -146,7 +145,10 @@ export const pipeline: Action<typeof PIPELINE> = {
   settings: (context, _, options) => atLevel3('pipeline settings', changeSettings(context, options)),
 };
 
-/** An invalid configuration is reported even if no cluster answers. For a valid one, that is the error. */
+/**
+ * Reads the stored settings, and returns a failure instead of throwing it. An invalid configuration is thus reported
+ * even if no cluster answers. For a valid one, `runPlanned` throws the failure.
+ */
 async function settingsForRun(context: ActionContext, options: RunOptions): Promise<RunSettings> {
   try {
     return await readStoredSettings(connect(context, options), options);
@@ -156,7 +158,7 @@ async function settingsForRun(context: ActionContext, options: RunOptions): Prom
   }
 }
 
-/** The warnings that concern no place in the configuration. */
+/** Returns the warnings that have no position in the configuration. */
 function otherWarnings(project: Project, settings: StoredSettings): StoredSettings['warnings'] {
   return [...project.takeWarnings().map((message) => ({ message })), ...settings.warnings];
 }
@@ -183,7 +185,7 @@ async function runPlanned(
   }
   if (forecast !== null || plan === null) {
     const result = forecastResult(forecast?.pipeline ?? null, planned, warnings);
-    // Scripts take the output for an id.
+    // With --detach, scripts read standard output as the id of a pipeline, so the text goes into a note.
     return options.detach ? { value: result.value, note: plain(`no pipeline: ${planned.reason}`) } : result;
   }
   const client = connect(context, options);
@@ -202,7 +204,10 @@ async function runPlanned(
   return follow(context, { ...started, before: started.run.state(), required: options.job ?? [], warnings }, options);
 }
 
-/** @param change plays, retries or resumes it, and returns who then advances it */
+/**
+ * Changes an existing pipeline and then follows it.
+ * @param change plays, retries or resumes the pipeline, and returns who advances it from then on
+ */
 async function continueRun(
   given: ActionContext,
   run: StoredRun,
@@ -230,7 +235,10 @@ async function statusResult(run: StoredRun): Promise<Result> {
   return runResult(run, { controller: summary === null ? 'command' : 'cluster', problem: summary?.problem, summary });
 }
 
-/** @throws Rejection `needsUpgrade` that names the command */
+/**
+ * Awaits a request that needs level 3.
+ * @throws Rejection `needsUpgrade`, with a message that names the command
+ */
 function atLevel3<Answer>(command: string, request: Promise<Answer>): Promise<Answer> {
   return request.catch((error: unknown) => {
     throw needsUpgrade(error) ? new Rejection('needsUpgrade', `${command} ${NEEDS_LEVEL}`) : error;
@@ -246,7 +254,10 @@ async function openRun(
   return StoredRun.open(client, await pipelineIdOf(client, id, options.directory));
 }
 
-/** A number or short id stands for a pipeline, unless the last one of the working copy has a job of that name. */
+/**
+ * Returns whether the only operand of `retry` names a pipeline instead of a job. A number or short id does, unless the
+ * last pipeline of the working copy has a job of that name.
+ */
 async function meansPipeline(client: QuorateClient, text: string, directory = '.'): Promise<boolean> {
   if (isGroupId(text)) return true;
   if (parsePipelineNumber(text) === null && !isUuidEnd(text)) return false;
@@ -254,7 +265,10 @@ async function meansPipeline(client: QuorateClient, text: string, directory = '.
   return last === null || !allJobs((await StoredRun.open(client, last)).state()).some((job) => isNamed(job, text));
 }
 
-/** Only another project may still have a pipeline 12, and that is hardly the one meant. */
+/**
+ * Resolves the number or id of a pipeline. A bare number is refused if it matches a pipeline of another project than
+ * the one that this working copy last used, because the user hardly means that pipeline.
+ */
 async function resolveInWorkingCopy(client: QuorateClient, text: string, directory: string): Promise<string> {
   const id = await resolvePipelineId(client, text);
   const typed = parsePipelineNumber(text);

@@ -17,10 +17,13 @@ import type { PIPELINE } from './pipeline-commands.ts';
 export type RunOptions = OptionsOf<typeof PIPELINE.subcommands.run>;
 export type ResumeOptions = OptionsOf<typeof PIPELINE.subcommands.resume>;
 export type CheckOptions = OptionsOf<typeof PIPELINE.subcommands.check>;
-/** What the cluster stores for the project. The flags override it or add to it. Null: nothing. */
+/** The settings that the cluster stores for the project, or null if none apply. Flags override or extend them. */
 type Stored = PipelineSettingsView | null;
 
-/** @throws UsageError */
+/**
+ * Combines the flags and the stored settings into the settings for opening a project.
+ * @throws UsageError
+ */
 export async function readProjectSettings(
   context: CommandContext,
   options: CheckOptions,
@@ -46,7 +49,10 @@ export async function readProjectSettings(
   };
 }
 
-/** @throws UsageError */
+/**
+ * Returns the settings that say where variables and included files come from.
+ * @throws UsageError
+ */
 export async function readSourceSettings(
   context: CommandContext,
   options: CheckOptions | ResumeOptions,
@@ -59,7 +65,10 @@ export async function readSourceSettings(
   };
 }
 
-/** @throws UsageError */
+/**
+ * Reads and parses the files of --variables-file.
+ * @throws UsageError
+ */
 export function readVariablesFiles(
   { stdin }: CommandContext,
   paths: readonly string[] = [],
@@ -70,7 +79,10 @@ export function readVariablesFiles(
   }));
 }
 
-/** @throws Rejection for a flag with an invalid value */
+/**
+ * Returns the settings that apply to all jobs of a run.
+ * @throws Rejection for a flag with an invalid value
+ */
 export function jobSettingsOf(options: RunOptions, stored: Stored): JobSettings {
   const { project, queue, priority, isolation, access, cpu, memory, constraint: constraints } = options;
   const flags = { project, queue, priority, isolation, access, constraints, resources: { cpu, memory } };
@@ -83,7 +95,10 @@ export function jobSettingsOf(options: RunOptions, stored: Stored): JobSettings 
   };
 }
 
-/** @throws UsageError */
+/**
+ * Parses the values of --variable.
+ * @throws UsageError
+ */
 export function parseVariables(flags: readonly string[] | undefined): readonly Variable[] {
   return Object.entries(parsePairs('--variable', flags)).map(([key, value]) => {
     if (!/^\w+$/.test(key)) throw new UsageError(`--variable ${key}: a name may contain only letters, digits and _`);
@@ -93,9 +108,9 @@ export function parseVariables(flags: readonly string[] | undefined): readonly V
 
 function parsePairs(flag: string, pairs: readonly string[] = []): Values {
   const split = (pair: string): readonly [string, string] => {
-    const at = pair.indexOf('=');
-    if (at < 1) throw new UsageError(`${flag} must be NAME=VALUE`);
-    return [pair.slice(0, at), pair.slice(at + 1)];
+    const separator = pair.indexOf('=');
+    if (separator < 1) throw new UsageError(`${flag} must be NAME=VALUE`);
+    return [pair.slice(0, separator), pair.slice(separator + 1)];
   };
   return Object.fromEntries(pairs.map(split));
 }

@@ -20,22 +20,22 @@ import type { Controller } from '../pipelines/start-pipeline.ts';
 import { EXIT, pageResult, plain, type Result, table } from '../../../node/cli/index.ts';
 
 const COMMIT_CHARACTERS = 8;
-/** What a folder without commits has. */
+/** Matches the all-zero commit that a folder without commits gets. */
 const NO_COMMIT = /^0+$/;
 
-/** Only those about the configuration have a position. */
+/** A warning for the user. Only warnings about the configuration have a position. */
 export type Warning = Problem | Pick<Problem, 'message'>;
 
 interface RunNotes {
   readonly controller: Controller;
-  /** Null: the cluster has none. */
+  /** The cluster's summary of the pipeline, or null if it has none. */
   readonly summary: SummaryView | null;
-  /** Why it cannot advance. It makes the exit code 1. */
+  /** The reason why the pipeline cannot advance. If there is one, the exit code is 1. */
   readonly problem?: string | null | undefined;
   readonly warnings?: readonly Warning[];
 }
 
-/** The state of all jobs of a pipeline, and the commands that continue it. */
+/** Returns the result that shows the state of all jobs of a pipeline, and the commands that continue it. */
 export async function runResult(
   run: StoredRun,
   { controller, summary, problem = null, warnings = [] }: RunNotes,
@@ -86,30 +86,30 @@ export async function runResult(
 }
 
 export function listOfPipelines(page: Page<SummaryView>): Result {
-  const factsOf = (one: SummaryView): readonly string[] => [
-    one.commit === null || NO_COMMIT.test(one.commit) ? '' : one.commit.slice(0, COMMIT_CHARACTERS),
-    one.ref ?? '',
-    one.problem === null || one.finishedAt !== null ? one.status : 'stuck',
-    one.createdAt,
-    durationOf(one),
+  const factsOf = (summary: SummaryView): readonly string[] => [
+    summary.commit === null || NO_COMMIT.test(summary.commit) ? '' : summary.commit.slice(0, COMMIT_CHARACTERS),
+    summary.ref ?? '',
+    summary.problem === null || summary.finishedAt !== null ? summary.status : 'stuck',
+    summary.createdAt,
+    durationOf(summary),
   ];
   const facts = ['COMMIT', 'REF', 'RESULT', 'STARTED', 'DURATION'];
   const heading = ['ID', ...facts, 'PROJECT', 'NOTES'];
-  const rowOf = (one: SummaryView): readonly string[] => [
-    one.id,
-    ...factsOf(one),
-    one.project,
-    one.problem ?? one.name ?? '',
+  const rowOf = (summary: SummaryView): readonly string[] => [
+    summary.id,
+    ...factsOf(summary),
+    summary.project,
+    summary.problem ?? summary.name ?? '',
   ];
-  const terminalRowOf = (one: SummaryView): readonly string[] => [
-    pipelineName(one) ?? `${shortId(one.id)} (${one.project})`,
-    ...factsOf(one),
-    one.title ?? one.name ?? '',
+  const terminalRowOf = (summary: SummaryView): readonly string[] => [
+    pipelineName(summary) ?? `${shortId(summary.id)} (${summary.project})`,
+    ...factsOf(summary),
+    summary.title ?? summary.name ?? '',
   ];
   const text = (columns: number | null): string => {
     if (columns === null) return table(heading, page.items.map(rowOf));
-    const problems = page.items.flatMap((one) =>
-      one.problem === null ? [] : plain(`${pipelineName(one) ?? shortId(one.id)}: ${one.problem}`),
+    const problems = page.items.flatMap((summary) =>
+      summary.problem === null ? [] : plain(`${pipelineName(summary) ?? shortId(summary.id)}: ${summary.problem}`),
     );
     const rows = page.items.map(terminalRowOf);
     return [table(['ID', ...facts, 'TITLE'], rows, columns, ['DURATION', 'COMMIT']), ...problems].join('\n');
@@ -120,15 +120,16 @@ export function listOfPipelines(page: Page<SummaryView>): Result {
     : { ...result, note: 'No pipelines found. For those from before an upgrade to level 3, see quorate group list' };
 }
 
-/** Waiting for a manual job has no end that is known. */
+/**
+ * Formats how long a pipeline has run. Returns an empty text while it waits for a manual job, which has no known end.
+ */
 function durationOf({ status, createdAt, finishedAt }: SummaryView): string {
   if (status === 'manual') return '';
-  return formatDuration(
-    Math.max(0, (finishedAt === null ? Date.now() : Date.parse(finishedAt)) - Date.parse(createdAt)),
-  );
+  const end = finishedAt === null ? Date.now() : Date.parse(finishedAt);
+  return formatDuration(Math.max(0, end - Date.parse(createdAt)));
 }
 
-/** The result of a dry run. */
+/** Returns the result of a dry run: the jobs that would run, and those that are excluded. */
 export function forecastResult(
   pipeline: PipelineView | null,
   { reason, excluded }: Planned,
@@ -150,7 +151,7 @@ export function forecastResult(
   };
 }
 
-/** One line for each problem; undefined if there are none. */
+/** Formats one line for each problem. Returns undefined if there are none. */
 export function formatProblems(errors: readonly Problem[], warnings: readonly Warning[]): string | undefined {
   const format = (kind: string) => (problem: Warning) => {
     const message = `${kind}: ${problem.message}`;
@@ -159,13 +160,13 @@ export function formatProblems(errors: readonly Problem[], warnings: readonly Wa
   return [...errors.map(format('error')), ...warnings.map(format('warning'))].join('\n') || undefined;
 }
 
-/** For a job that has not ended, its state in the cluster. */
+/** Returns the status to show for a job. A running job without a child pipeline shows its state in the cluster. */
 export function statusOf({ status, optional, view, child }: JobState): string {
   if (status === 'running' && view !== null && child === null) return view.state;
   return status === 'failed' && optional ? 'failed (allowed)' : status;
 }
 
-/** The duration of its last attempt. */
+/** Formats the duration of a job's last attempt. Returns an empty text unless that attempt has started and ended. */
 export function timeOf(view: JobView | null): string {
   const { startedAt, endedAt } = view?.attempts.at(-1) ?? {};
   return startedAt && endedAt ? formatDuration(Date.parse(endedAt) - Date.parse(startedAt)) : '';

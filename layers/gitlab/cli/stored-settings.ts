@@ -17,12 +17,12 @@ type Options = OptionsOf<typeof PIPELINE.subcommands.settings>;
 type StoredVariable = PipelineSettingsView['variables'][number];
 
 export interface StoredSettings {
-  /** Null: none apply. */
+  /** The settings, or null if none apply. */
   readonly stored: PipelineSettingsView | null;
   readonly warnings: readonly Warning[];
 }
 
-/** The settings that the cluster stores for the pipelines of a project. */
+/** Reads the settings that the cluster stores for the pipelines of a project. */
 export async function readStoredSettings(
   client: QuorateClient,
   { project, settings }: Pick<CheckOptions, 'project' | 'settings'>,
@@ -37,7 +37,10 @@ export async function readStoredSettings(
   return { stored, warnings: lost.map(describe) };
 }
 
-/** For the commands that also work without a cluster. A user who has named none is not warned that there is none. */
+/**
+ * Reads the stored settings for a command that also works without a cluster, and turns a failure into a warning. If no
+ * node answers and the user has named neither a URL nor a project, there is no warning.
+ */
 export async function tryStoredSettings(context: ActionContext, options: CheckOptions): Promise<StoredSettings> {
   const signal = AbortSignal.timeout(LIMITS.pipelineSettingsWaitMs);
   try {
@@ -55,13 +58,15 @@ export function unusedSettings(reason: string): Warning {
   return { message: `the stored settings of the project are not used: ${reason}` };
 }
 
-/** `pipeline settings`: applies the changes that the flags ask for, and shows the result. */
+/** Implements `pipeline settings`: applies the changes that the flags ask for, and returns the resulting settings. */
 export async function changeSettings(context: ActionContext, options: Options): Promise<Result> {
   const { project, environment: scope, allowInclude = [], unsetInclude = [], unsetVariable = [] } = options;
   if (scope !== undefined && options.variable === undefined && unsetVariable.length === 0)
     throw new UsageError('--environment needs --variable or --unset-variable');
   const files = await readVariablesFiles(context, options.variablesFile);
-  const ofFlags = parseVariables(options.variable).map((one) => (scope === undefined ? one : { ...one, scope }));
+  const ofFlags = parseVariables(options.variable).map((variable) =>
+    scope === undefined ? variable : { ...variable, scope },
+  );
   const given = [...files.flatMap(({ variables }) => variables), ...ofFlags];
   const { pipelines } = connect(context, options);
   if (options.clear) await pipelines.deleteSettings({ project });
@@ -80,18 +85,25 @@ export async function changeSettings(context: ActionContext, options: Options): 
   );
 }
 
-/** @param scope undefined: any @throws UsageError if there is none */
+/**
+ * Returns the stored variables with this key.
+ * @param scope their environment scope, or undefined for any
+ * @throws UsageError if there are none
+ */
 function variablesNamed(
   { variables }: PipelineSettingsView,
   key: string,
   scope: string | undefined,
 ): readonly Pick<StoredVariable, 'key' | 'scope'>[] {
-  const found = variables.filter((one) => one.key === key && (scope ?? one.scope) === one.scope);
-  if (found.length > 0) return found.map((one) => ({ key, scope: one.scope }));
+  const found = variables.filter((variable) => variable.key === key && (scope ?? variable.scope) === variable.scope);
+  if (found.length > 0) return found.map((variable) => ({ key, scope: variable.scope }));
   throw new UsageError(`the settings have no variable ${key}${scope === undefined ? '' : ` for ${scope}`}`);
 }
 
-/** @throws UsageError for a host that is not allowed */
+/**
+ * Returns the allowed hosts without the removed ones.
+ * @throws UsageError if a removed host is not among the allowed ones
+ */
 function hostsWithout({ allowIncludes }: PipelineSettingsView, removed: readonly string[]): readonly string[] {
   const unknown = removed.find((host) => !allowIncludes.includes(host));
   if (unknown !== undefined) throw new UsageError(`the settings do not allow includes from ${unknown}`);
