@@ -16,7 +16,10 @@ import { StoredRun } from './run/stored-run.ts';
 import { type Controller, workingCopyId, pipelineSubject } from './start-pipeline.ts';
 import type { Variable } from '../rules/job/variables.ts';
 
-/** The id of the last pipeline that was started in the working copy of this folder. Null: the cluster lists none. */
+/**
+ * Returns the id of the last pipeline that was started in the working copy of this folder, or null if the cluster lists
+ * none.
+ */
 export async function findLastPipeline(client: QuorateClient, directory: string): Promise<string | null> {
   const origin = workingCopyId(await findProject(directory));
   const [last] = (await client.pipelines.list({ origin, limit: 1 }).catch(nullIfNeedsUpgrade))?.items ?? [];
@@ -27,8 +30,8 @@ export async function findLastPipeline(client: QuorateClient, directory: string)
 }
 
 /**
- * Lets this process start jobs of a stored pipeline. The caller decides what else its children may include,
- * because another user may have started it.
+ * Lets this process start jobs of a stored pipeline. The caller decides what else child pipelines may include, because
+ * another user may have started the pipeline.
  * @param settings `directory` is a working copy, which only child pipelines need
  */
 export async function activatePipeline(
@@ -64,7 +67,7 @@ export async function handOver(run: StoredRun): Promise<Controller> {
   return resumed === null ? 'command' : 'cluster';
 }
 
-/** It has ended by itself, and then `quorate job retry` has run one of its jobs again. */
+/** Returns whether the pipeline had ended by itself before `quorate job retry` ran one of its jobs again. */
 function hasNewWork(run: StoredRun): boolean {
   if (run.group.state === 'open' || run.group.cancelledBy !== null) return false;
   return allJobs(run.state(run.decisions)).some(({ status }) => ['ready', 'running', 'manual'].includes(status));
@@ -88,7 +91,10 @@ export async function startDueChildren({ run, starter }: ActivePipeline): Promis
     if (job.planned.kind === 'trigger') await starter.start(pipeline, job);
 }
 
-/** Cancels a pipeline, and waits until all its jobs have ended. @returns null if its plan or its jobs are gone */
+/**
+ * Cancels a pipeline, and waits until all its jobs have ended.
+ * @returns the run, or null if its plan or its jobs are gone
+ */
 export async function cancelPipeline(client: QuorateClient, id: string): Promise<StoredRun | null> {
   await stopPipeline(client, id);
   await client.groups.wait(id);

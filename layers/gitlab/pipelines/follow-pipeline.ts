@@ -7,8 +7,8 @@ import type { PipelineListener, PipelineOptions } from './run/pipeline-event.ts'
 import { allJobs, isNamed, isPlayable, type PipelineState } from './run/pipeline-state.ts';
 
 /**
- * Submits each job when it is due, until the pipeline has ended or waits for a manual job. It keeps no state outside
- * the cluster, so its process may be killed at any point, and several processes may follow one pipeline.
+ * Submits each job when it is due, until the pipeline has ended or waits for a manual job. No state is kept outside the
+ * cluster, so this process may be killed at any point, and several processes may follow one pipeline.
  * @returns the last state
  */
 export async function followPipeline(
@@ -24,7 +24,8 @@ export async function followPipeline(
 }
 
 /**
- * Whether a pipeline counts as passed. Its status is not enough, because that is `manual` even if a job has failed.
+ * Returns whether a pipeline counts as passed. Its status does not show that, because it can be `manual` even if a job
+ * has failed.
  * @param required the jobs that must have succeeded, even if they are allowed to fail
  */
 export function hasPassed(

@@ -7,7 +7,7 @@ import { detachJobs, predecessorsOf } from './plan/predecessors.ts';
 import type { Project } from './project/open-project.ts';
 import { isGenerated } from './run/child-pipeline.ts';
 
-/** What `parallel` adds to the name of a job. */
+/** Matches the suffix that `parallel` adds to the name of a job. */
 const INSTANCE_SUFFIX = / \d+\/\d+|: \[.*\]/;
 const SKIPPED: Planned = {
   plan: null,
@@ -17,9 +17,9 @@ const SKIPPED: Planned = {
 };
 
 export interface JobSelection {
-  /** Run only these jobs and those that they wait for. Empty: all jobs. */
+  /** The jobs to run, together with those that they wait for. An empty list selects all jobs. */
   readonly jobs?: readonly string[] | undefined;
-  /** Leave out the jobs that the selected ones wait for. */
+  /** Whether to leave out the jobs that the selected ones wait for. */
   readonly alone?: boolean | undefined;
   /** Manual jobs to start automatically. Those of child pipelines are written as `TRIGGER > JOB`. */
   readonly play?: readonly string[] | undefined;
@@ -41,7 +41,7 @@ export interface CheckResult extends Findings {
 }
 
 /**
- * Determines the jobs of a new pipeline. It needs no cluster.
+ * Determines the jobs of a new pipeline, without contacting a cluster.
  * @throws InvalidConfig; UsageError for a job that the pipeline does not have
  */
 export async function planRun(
@@ -55,7 +55,10 @@ export async function planRun(
   return { ...planned, played: [...jobs, ...play] };
 }
 
-/** @throws UsageError for a job that the pipeline does not have */
+/**
+ * Reduces a plan to the named jobs and, unless `alone` is set, those that they wait for.
+ * @throws UsageError for a job that the pipeline does not have
+ */
 function selectJobs(planned: Planned, names: readonly string[], alone: boolean): Planned {
   const named = new Set(names.flatMap((name) => findJobs(planned, name)));
   const { plan } = planned;
@@ -70,7 +73,10 @@ function selectJobs(planned: Planned, names: readonly string[], alone: boolean):
   };
 }
 
-/** The job with this name, or all instances of a `parallel`. @throws UsageError if there is none */
+/**
+ * Returns the job with this name, or all instances of the `parallel` job with this name.
+ * @throws UsageError if there is none
+ */
 function findJobs({ plan, excluded, reason }: Planned, name: string): readonly PlannedJob[] {
   const found = plan?.jobs.filter((job) => job.name === name || job.definition === name) ?? [];
   if (found.length > 0) return found;
@@ -94,7 +100,10 @@ export async function checkProject({ request }: Project): Promise<CheckResult> {
   return { jobs, errors: distinctProblems(findings.errors), warnings: distinctProblems(findings.warnings) };
 }
 
-/** @returns the number of jobs without those of children */
+/**
+ * Adds the problems of a pipeline and its child pipelines to `findings`.
+ * @returns the number of jobs, not counting those of child pipelines
+ */
 async function checkWithChildren(request: PlanRequest, findings: Findings, depth: number): Promise<number> {
   try {
     const { warnings, jobs, children } = await checkPipeline(request);

@@ -36,7 +36,10 @@ export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings' | 'detac
   readonly job?: string | undefined;
 };
 
-/** `command`: the cluster is below level 3, so jobs start only while `followPipeline` runs. */
+/**
+ * Who advances a pipeline. It is the `command` if the cluster is below level 3, and jobs then start only while
+ * `followPipeline` runs.
+ */
 export type Controller = 'cluster' | 'command';
 
 interface Created {
@@ -49,7 +52,7 @@ interface Uploaded {
   readonly digest: string;
   readonly project: string;
   readonly concealed: Concealed;
-  /** Undefined: the cluster does not know this field of a pipeline. */
+  /** The root digests of the trees, or undefined if the cluster does not know this field of a pipeline. */
   readonly sources: PipelineRequest['sources'];
 }
 
@@ -74,7 +77,7 @@ export async function startPipeline(
   return { run, controller, starter: new JobStarter(run, { others, changesSince, variables: source.variables.files }) };
 }
 
-/** What a pipeline runs for. */
+/** Returns the commit, ref and source that a pipeline runs for. */
 export function pipelineSubject({ variables }: RunRecord): Pick<PipelineRequest, 'commit' | 'ref' | 'source'> {
   const valueOf = (name: string): string | undefined =>
     shorten(variables.predefined.findLast(({ key }) => key === name)?.value ?? '') || undefined;
@@ -181,7 +184,7 @@ function describe(source: Project, plan: Plan): Pick<PipelineRequest, 'name' | '
   };
 }
 
-/** Identifies a working copy. The label `LABELS.origin` begins with it. */
+/** Returns the hash that identifies a working copy. The label `LABELS.origin` begins with it. */
 export function workingCopyId(folder: string): string {
   return shortHash([hostname(), folder]);
 }
@@ -191,8 +194,8 @@ function shortHash(value: unknown): string {
 }
 
 /**
- * Builds the project's folder in each form that a job of the pipeline or of its children requests.
- * It also returns what these children read from elsewhere.
+ * Builds the project's folder in each form that a job of the pipeline or of its children requests, and records what
+ * these children read from elsewhere.
  */
 async function prepareSources(
   cleanup: AsyncDisposableStack,
@@ -211,8 +214,9 @@ async function prepareSources(
 }
 
 /**
- * A trigger job stands for the jobs of a child that cannot be planned yet.
- * @param warnings collects those of the other children
+ * Yields the variables of each job, including those of child pipelines. A trigger job stands for the jobs of a child
+ * that cannot be planned yet.
+ * @param warnings collects the warnings of the children that can be planned
  */
 async function* variablesOfJobs(
   request: PlanRequest,
@@ -232,6 +236,7 @@ async function* variablesOfJobs(
       warnings.push(...child.warnings.filter((warning) => !isDaemonWarning(warning)));
       yield* variablesOfJobs(request, child, path, warnings);
     } catch (error) {
+      // A child that cannot be planned is reported when its trigger job starts.
       if (!(error instanceof Rejection || error instanceof InvalidConfig)) throw error;
     }
   }

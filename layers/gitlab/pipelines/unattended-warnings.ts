@@ -9,7 +9,10 @@ import { NotRecorded, recordedSourcesOf } from './run/recorded-sources.ts';
 import { hasEnded } from './run/status.ts';
 import type { StoredRun } from './run/stored-run.ts';
 
-/** One message for each trigger job that has not started and at which the cluster may have to wait for a command. */
+/**
+ * Returns one message for each trigger job that has not started and at which the cluster may have to wait for a
+ * command.
+ */
 export async function unattendedWarnings(run: StoredRun): Promise<readonly string[]> {
   const triggers = locateJobs(run.state()).filter(({ job }) => isAhead(job));
   if (triggers.length === 0) return [];
@@ -27,7 +30,10 @@ export async function unattendedWarnings(run: StoredRun): Promise<readonly strin
   return reasons.map((reason) => `${reason}, so it will wait for: quorate pipeline resume ${run.group.id}`);
 }
 
-/** A known child that was submitted but has not begun can still contain generated ones. */
+/**
+ * Returns whether a trigger job may still need a child to be planned. A known child that was submitted but has not
+ * begun can still contain generated ones.
+ */
 function isAhead({ planned, child, status, view }: JobState): boolean {
   if (planned.kind !== 'trigger' || child !== null || hasEnded(status)) return false;
   return view === null || !isGenerated(planned.target);
@@ -47,8 +53,8 @@ async function reasonsToWait(
   }
   try {
     const { plan, variables } = await planChild({ job, path, given, dotenv: [] }, sources);
-    const inner = await Array.fromAsync(plan.jobs, (one) =>
-      reasonsToWait({ plan, variables }, one, [...path, one.name], sources),
+    const inner = await Array.fromAsync(plan.jobs, (childJob) =>
+      reasonsToWait({ plan, variables }, childJob, [...path, childJob.name], sources),
     );
     return inner.flat();
   } catch (error) {

@@ -12,13 +12,13 @@ import type { StoredRun } from './run/stored-run.ts';
 
 export interface WatchedPipeline {
   readonly run: StoredRun;
-  /** Starts the child pipelines that need this machine. Null: this process cannot start them. */
+  /** The starter for the child pipelines that need this machine, or null if this process cannot start them. */
   readonly starter: JobStarter | null;
 }
 
 export interface Watched {
   readonly state: PipelineState;
-  /** Why it cannot advance. Null: it has ended, or waits for a manual job. */
+  /** The reason why the pipeline cannot advance, or null if it has ended or waits for a manual job. */
   readonly problem: string | null;
 }
 
@@ -69,7 +69,10 @@ async function watch(
   }
 }
 
-/** If the pipeline does not advance, the run is at least as recent afterwards: its events may still be on their way. */
+/**
+ * Reads the summary of a pipeline. Unless the pipeline is advancing, this also reloads the run until it is at least as
+ * recent as the summary, because its events may still be on their way.
+ */
 async function readSummary(run: StoredRun): Promise<PipelineView> {
   const summary = await retryRequest(() => run.client.pipelines.get(run.group.id));
   if (summary.status === 'running' && summary.problem === null) return summary;
@@ -83,7 +86,10 @@ function patienceWith(problem: string): number {
   return waitsForRoom(problem) ? LIMITS.pipelineRoomWaitMs : 0;
 }
 
-/** @param patienceMs null: no limit @returns null if nothing has changed in that time */
+/**
+ * Waits for changes, and returns null if there were none in time.
+ * @param patienceMs the longest wait, or null for no limit
+ */
 async function nextChanges(
   changes: GroupChanges,
   patienceMs: number | null,

@@ -5,7 +5,7 @@ export interface JsonMap {
   readonly [key: string]: Json;
 }
 
-/** Keys and indexes, from the top of a configuration. */
+/** The keys and indexes that lead from the top of a configuration to a value. */
 export type KeyPath = readonly (string | number)[];
 
 /**
@@ -15,9 +15,12 @@ export type KeyPath = readonly (string | number)[];
 export interface Config {
   /** The global keywords, such as `stages`, `variables`, `default` and `workflow`. */
   readonly globals: JsonMap;
-  /** In the order of their definition, without hidden ones. */
+  /** The jobs by name, in the order of their definition. Hidden jobs are left out. */
   readonly jobs: ReadonlyMap<string, JsonMap>;
-  /** Where a value was written, as `['test', 'needs', 0]`. For a missing value, where its nearest parent was. */
+  /**
+   * Returns the position of the value at a path such as `['test', 'needs', 0]`. If the value is missing, returns that
+   * of its nearest parent.
+   */
   positionOf(path: KeyPath): Position;
 }
 
@@ -28,21 +31,22 @@ export type ConfigRoot =
       readonly kind: 'trigger';
       readonly include: Json;
       readonly position: Position;
-      /** Null: that job of the parent pipeline has no such artifact. */
+      /** Reads an artifact of a job of the parent pipeline. Returns null if the job has no such artifact. */
       readonly readArtifact: (job: string, path: string) => Promise<Uint8Array | null>;
     };
 
+/** Everything that is needed to load a configuration. */
 export interface ConfigRequest {
   readonly root: ConfigRoot;
   /** The values for `spec:inputs` of the root file. Text is converted to the declared type. */
   readonly inputs: JsonMap;
   readonly repository: Repository;
   readonly others: OtherSources;
-  /** For the locations of includes and for `expand_vars`. It has no private variables. */
+  /** The variables for the locations of includes and for `expand_vars`. Private variables are left out. */
   readonly variables: ReadonlyMap<string, string>;
   /**
-   * Whether the `rules` of an include allow it.
-   * @param repository that of the including file, in which `exists` searches
+   * Returns whether the `rules` of an include allow it.
+   * @param repository the repository of the including file, in which `exists` searches
    * @throws Rejection for an invalid rule
    */
   readonly allowsInclude: (rules: readonly JsonMap[], repository: Repository) => Promise<boolean>;
@@ -50,11 +54,11 @@ export interface ConfigRequest {
 
 /** The files of a project at one commit or in a working copy. Paths are relative to its root, with `/` in between. */
 export interface Repository {
-  /** All files and symbolic links, sorted. */
+  /** Returns the sorted paths of all files and symbolic links. */
   paths(): Promise<readonly string[]>;
-  /** Null: there is no such file. */
+  /** Returns the content of a file, or null if there is no such file. */
   read(path: string): Promise<Uint8Array | null>;
-  /** Only for a fetched project: its commit, and the ref by which that was found. */
+  /** The commit of a fetched project, and the ref by which it was found. Other repositories leave this out. */
   readonly commit?: { readonly sha: string; readonly ref: string };
 }
 
@@ -63,11 +67,14 @@ export interface Repository {
  * source is not allowed or cannot be read.
  */
 export interface OtherSources {
-  /** @param ref null: its default branch */
+  /** Opens another project at a ref, or at its default branch if `ref` is null. */
   project(path: string, ref: string | null): Promise<Repository>;
   remote(url: string): Promise<Uint8Array>;
-  /** One of GitLab's own templates, such as `Jobs/SAST.gitlab-ci.yml`. */
+  /** Reads one of GitLab's own templates, such as `Jobs/SAST.gitlab-ci.yml`. */
   template(name: string): Promise<Uint8Array>;
-  /** The project that has a component. @param version a ref, `~latest` or the beginning of a version */
+  /**
+   * Opens the project that contains a component.
+   * @param version a ref, `~latest` or the beginning of a version
+   */
   component(host: string, path: string, version: string): Promise<Repository>;
 }

@@ -7,7 +7,7 @@ import { reject } from './problem.ts';
 /** The project in which the local includes of a file are searched. */
 export interface Origin {
   readonly repository: Repository;
-  /** What precedes its paths in messages. */
+  /** The text that precedes the project's paths in messages. */
   readonly prefix: string;
   /** The values for `$[[ component.name ]]` and the like. */
   readonly component?: Readonly<Record<string, string>>;
@@ -15,9 +15,12 @@ export interface Origin {
 
 export interface ConfigFile {
   readonly name: string;
-  /** Null for remote files and templates. */
+  /** The project that contains the file, or null for remote files and templates. */
   readonly origin: Origin | null;
-  /** @throws Rejection */
+  /**
+   * Reads the content of the file.
+   * @throws Rejection if the file is missing or cannot be fetched
+   */
   read(): Promise<Uint8Array>;
 }
 
@@ -33,7 +36,11 @@ export interface Include {
   readonly integrity: string | null;
 }
 
-/** @param origin that of the including file @throws Rejection */
+/**
+ * Returns the files that an entry of `include` refers to.
+ * @param origin the origin of the including file
+ * @throws Rejection
+ */
 export async function findIncluded(
   include: Include,
   origin: Origin | null,
@@ -62,6 +69,7 @@ export async function findIncluded(
   }
 }
 
+/** Returns the file at a path of a project. Whether it exists is checked only when it is read. */
 export function fileIn(origin: Origin, written: string): ConfigFile {
   const path = fromRoot(written);
   const name = origin.prefix + path;
@@ -69,7 +77,10 @@ export function fileIn(origin: Origin, written: string): ConfigFile {
   return { name, origin, read: async () => (await origin.repository.read(path)) ?? reject(missing) };
 }
 
-/** `**` is any text, so unlike in a shell, the slashes around it need a folder between them. */
+/**
+ * Returns the local files that match a location. `**` matches any text, so unlike in a shell, the slashes around it
+ * need a folder between them.
+ */
 async function findLocal(location: string, origin: Origin): Promise<readonly ConfigFile[]> {
   if (!location.includes('*')) return [fileIn(origin, yamlName(location))];
   const pattern = RE2JS.compile(RE2JS.quote(fromRoot(location)).replaceAll('\\*\\*', '.*').replaceAll('\\*', '[^/]*'));
@@ -126,7 +137,10 @@ function findArtifact({ location, job }: Include, origin: Origin | null, { root 
   return { name: `${job}:${path}`, origin, read: async () => (await root.readArtifact(job, path)) ?? reject(missing) };
 }
 
-/** That is how a project tests its own components. Its commit may not be on the server yet. */
+/**
+ * Returns whether an include names the project and commit of this pipeline, which is how a project tests its own
+ * components. Such files are read locally, because the commit may not be on the server yet.
+ */
 function isOwnCommit(path: string, ref: string | null, { variables }: ConfigRequest): boolean {
   return path === variables.get('CI_PROJECT_PATH') && ref === variables.get('CI_COMMIT_SHA');
 }

@@ -14,12 +14,12 @@ import {
 } from './tree.ts';
 
 /**
- * A block ends at the first `]]` that does not close an index. GitLab limits its text to 1 KB. Blocks with `matrix.` are
- * resolved later, for each job.
+ * Matches an interpolation block, which ends at the first `]]` that does not close an index. GitLab limits its text to
+ * 1 KB. Blocks that begin with `matrix.` do not match, because they are resolved later for each job.
  */
 export const BLOCK = /\$\[\[(?!\s*matrix\.)(.{1,1024}?)(?<!\[\d{1,9})\]\]/g;
 const VARIABLE = /\$([A-Za-z_]\w*)|\$\{([A-Za-z_]\w*)\}|%([A-Za-z_]\w*)%/g;
-/** GitLab's limit. */
+/** GitLab's limit on the number of functions in one block. */
 const FUNCTIONS_PER_BLOCK = 3;
 
 type Variables = ReadonlyMap<string, string>;
@@ -41,7 +41,8 @@ export function interpolate(body: Tree, context: Tree, variables: Variables): Tr
             replace(text, BLOCK, at, (block) => textOf(valueOf(block))),
             at,
           );
-    checkSize((inserted += result.size), at);
+    inserted += result.size;
+    checkSize(inserted, at);
     return { ...result, at };
   }
 
@@ -64,7 +65,10 @@ export function interpolate(body: Tree, context: Tree, variables: Variables): Tr
   return visit(body);
 }
 
-/** Expands one level. A reference for which `lookUp` has no value stays as it is. */
+/**
+ * Expands the variable references in a text, but not those in their values. A reference for which `lookUp` has no value
+ * stays as it is.
+ */
 export function expandVariables(text: string, at: Position, lookUp: (key: string) => string | undefined): string {
   return replace(
     text,

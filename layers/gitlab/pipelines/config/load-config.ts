@@ -49,7 +49,10 @@ export async function loadConfig(request: ConfigRequest): Promise<Config> {
   };
 }
 
-/** `default` and `workflow` are newer than some jobs with these names, so GitLab does not reserve them. */
+/**
+ * Returns whether a top-level key is a global keyword instead of a job. GitLab does not reserve `default` and
+ * `workflow`, because jobs with these names existed before the keywords.
+ */
 function isGlobal(name: string, tree: Tree): boolean {
   if (name !== 'default' && name !== 'workflow') return GLOBALS.has(name);
   return ['script', 'run', 'trigger'].every((key) => childOf(tree, key) === undefined);
@@ -60,7 +63,7 @@ function readGlobal(name: string, written: Tree): Entry {
   return { name, tree, problems: validate(schemaAt(`#/properties/${name}`), tree, name) };
 }
 
-/** It validates each keyword separately, so that the schemas of unused keywords are not compiled. */
+/** Normalizes a job and validates each keyword separately, so that the schemas of unused keywords are not compiled. */
 function readJob(name: string, written: Tree): Entry {
   const tree = normalizeKeywords(written);
   if (written.kind !== 'map') {
@@ -76,13 +79,13 @@ function readJob(name: string, written: Tree): Entry {
   return { name, tree, problems };
 }
 
-/** An error in a template is reported only for the first job that uses it. */
+/** Returns the problems of all entries. An error in a template is reported only for the first job that uses it. */
 function withoutInherited(entries: readonly Entry[]): readonly Problem[] {
   const reported = new Set<string>();
-  const placeOf = ({ file, line, column }: Problem): string => `${file}:${line}:${column}`;
+  const positionKey = ({ file, line, column }: Problem): string => `${file}:${line}:${column}`;
   return entries.flatMap(({ problems }) => {
-    const own = problems.filter((problem) => !reported.has(placeOf(problem)));
-    for (const problem of own) reported.add(placeOf(problem));
+    const own = problems.filter((problem) => !reported.has(positionKey(problem)));
+    for (const problem of own) reported.add(positionKey(problem));
     return own;
   });
 }

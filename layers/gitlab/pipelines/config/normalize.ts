@@ -3,7 +3,7 @@ import { childOf, isNull, itemsOf, listTree, mapTree, type MapTree, scalarTree, 
 
 const SCRIPTS = ['script', 'before_script', 'after_script', 'pre_get_sources_script'];
 const FLATTENED = new Set([...SCRIPTS, 'rules', 'stages', 'needs', 'services', 'cache', 'tags']);
-/** GitLab's limit for lists in a list. */
+/** GitLab's limit on how deeply lists may be nested. */
 const LIST_LEVELS = 10;
 
 /** Brings the value of a keyword into the form of the schema: without null and nested lists, and variables as text. */
@@ -13,7 +13,7 @@ export function normalize(keyword: string, tree: Tree): Tree {
   if (tree.kind !== 'map') {
     const written = FLATTENED.has(keyword) ? flatten(keyword, tree, 0) : tree.items;
     const items = keyword === 'needs' ? written.filter((item) => !isNull(item)) : written;
-    // A rule whose keys are all null is valid, so this cannot wait until they are left out.
+    // A rule whose keys are all null is valid, so blank rules must be found before null keys are removed.
     const blank = keyword === 'rules' && items.find((item) => item.kind === 'map' && item.entries.size === 0);
     if (blank) fail(blank.at, "rules:rule config can't be blank");
     return listTree(items.map(keyword === 'matrix' ? normalizeMatrix : normalizeKeywords), tree.at);
@@ -22,7 +22,7 @@ export function normalize(keyword: string, tree: Tree): Tree {
   return keyword === 'needs' ? listTree([normalizeKeywords(tree)], tree.at) : normalizeKeywords(tree);
 }
 
-/** For a map of keywords, such as a job. */
+/** Normalizes each value in a map of keywords, such as a job, and removes the keywords that are null. */
 export function normalizeKeywords(tree: Tree): Tree {
   if (tree.kind !== 'map') return tree;
   const given = tree.entries.entries().filter(([, value]) => !isNull(value));

@@ -37,7 +37,7 @@ const INTEGER = /^[-+]?(?:0b[01][01_,]*|0x[\da-fA-F][\da-fA-F_,]*|0[0-7_,]*|[1-9
 const FLOAT = /^[-+]?(?:\d[\d_,]*\.\d*|\.\d+)(?:[eE][-+]\d+)?$/;
 const TIME = /^\d+(?::[0-5]?\d){1,2}$/;
 
-/** The documents of a file as GitLab reads them, with aliases and merge keys resolved. */
+/** Parses the documents of a file as GitLab does, with aliases and merge keys resolved. */
 export function parseYaml(text: string, file: string): readonly Tree[] {
   const source = text.replaceAll(/\r\n?/g, '\n');
   const lineCounter = new LineCounter();
@@ -50,7 +50,8 @@ export function parseYaml(text: string, file: string): readonly Tree[] {
   const documents = compose(lexLeniently(source), positionAt);
   const lenientError = firstError(documents);
   if (lenientError !== undefined) {
-    // Indentation shows where a quote or bracket should have been closed.
+    // The strict lexer gives the better position, because indentation shows where a quote or bracket should have been
+    // closed.
     const error = firstError(compose(new Lexer().lex(source), positionAt)) ?? lenientError;
     fail(positionAt(error.offset), `invalid YAML syntax: ${error.message}`);
   }
@@ -64,7 +65,8 @@ function compose(
 ): readonly Document.Parsed[] {
   const parser = new Parser();
   const tokens = lexemes.flatMap((lexeme) => {
-    // The package is recursive. Besides the open collections, its stack holds the document and a scalar.
+    // The `yaml` package is recursive, so the depth is limited while parsing. Besides the open collections, the
+    // parser's stack holds the document and a scalar.
     const depth = parser.stack.length - 2;
     checkDepth(depth, positionAt(parser.offset));
     return parser.next(lexeme);
@@ -72,7 +74,7 @@ function compose(
   return [...new Composer(OPTIONS).compose([...tokens, ...parser.end()])];
 }
 
-/** Further errors are mostly consequences of it. */
+/** Returns the first syntax error, if any. Further errors are mostly consequences of the first. */
 function firstError(documents: readonly Document.Parsed[]): { offset: number; message: string } | undefined {
   const document = documents.find(({ errors }) => errors.length > 0);
   const error = document?.errors[0];
@@ -89,7 +91,7 @@ function firstError(documents: readonly Document.Parsed[]): { offset: number; me
 
 class TreeBuilder {
   readonly #positionAt: (offset: number) => Position;
-  /** Null: its value has not ended yet. */
+  /** The values of the anchors by name. A value is null while it is still being built. */
   readonly #anchors = new Map<string, Tree | null>();
   #mergedKeys = 0;
 
@@ -131,7 +133,9 @@ class TreeBuilder {
     return listTree(items, at);
   }
 
-  /** Contrary to the standard, a merge key overrides the keys before it. */
+  /**
+   * Builds a map and resolves its merge keys. Contrary to the YAML standard, a merge key overrides the keys before it.
+   */
   #buildMap(node: YAMLMap.Parsed, at: Position): Tree {
     const pairs = node.items.flatMap((pair): (readonly [string, Tree])[] => {
       const keyAt = this.#positionAt(pair.key.range[0]);
@@ -142,14 +146,18 @@ class TreeBuilder {
       const bases = value.kind === 'list' ? value.items : [value];
       if (key.text !== '<<' || bases.some(({ kind }) => kind !== 'map')) return [[key.text, value]];
       const merged = bases.toReversed().flatMap((base) => [...entriesOf(base)]);
-      checkSize((this.#mergedKeys += merged.length), keyAt);
+      this.#mergedKeys += merged.length;
+      checkSize(this.#mergedKeys, keyAt);
       return merged;
     });
     return mapTree(pairs, at);
   }
 }
 
-/** GitLab refuses these cases. The package would make up an empty key, or drop the value. */
+/**
+ * Rejects the malformed pairs that GitLab refuses, for which the `yaml` package would invent an empty key or drop the
+ * value.
+ */
 function checkBlockPair({ start, key, sep = [], value }: CST.CollectionItem, at: Position): void {
   const mark = start.find(({ type }) => type === 'explicit-key-ind');
   const colon = sep.find(({ type }) => type === 'map-value-ind');
@@ -168,16 +176,21 @@ function toReference(tree: Tree): Tree {
 
 /**
  * Splits YAML into lexemes, and ignores indentation between quotes and between brackets. The standard forbids that and
- * the package has no option for it, but GitLab does it, and long conditions and lists in real files depend on it.
+ * the `yaml` package has no option for it, but GitLab does it, and long conditions and lists in real files depend on
+ * it.
  *
- * The first value of a document needs no indentation. So where the lexer cuts off a value, a new one begins with it.
+ * The first value of a document needs no indentation. So wherever the lexer cuts off a value, a new lexer starts at the
+ * beginning of that value.
  */
 function* lexLeniently(source: string): Generator<string, void> {
   let start: number | null = 0;
   while (start !== null) start = yield* lexUntilCut(source, start);
 }
 
-/** @returns the offset of the first value after `start` that was cut off, or null at the end of the source */
+/**
+ * Yields the lexemes from `start` up to the first later value that the lexer cuts off.
+ * @returns the offset of that value, or null at the end of the source
+ */
 function* lexUntilCut(source: string, start: number): Generator<string, number | null> {
   /** The lexemes since `heldOffset`, which wait until all brackets are closed. */
   const held: string[] = [];
@@ -212,8 +225,8 @@ function lacksClosingQuote(lexeme: string): boolean {
 }
 
 /**
- * The value of text without quotes for Psych, the YAML library of GitLab. It differs from every schema of the standard:
- * `y` and `1e3` are text, `1,000` is a number, and `1:30` means hours and minutes.
+ * Returns the value that Psych, GitLab's YAML library, gives to unquoted text. Psych differs from every schema of the
+ * standard: `y` and `1e3` are text, `1,000` is a number, and `1:30` means hours and minutes.
  */
 export function plainScalar(text: string, at: Position): ScalarTree {
   if (/^(?:~|null|)$/i.test(text)) return scalarTree(null, at);

@@ -7,11 +7,12 @@ export interface Position {
   readonly column: number;
 }
 
+/** An error or warning about a position in the configuration. */
 export interface Problem extends Position {
   readonly message: string;
 }
 
-/** GitLab would create no pipeline from this configuration. */
+/** The error for a configuration from which GitLab would create no pipeline. */
 export class InvalidConfig extends Error {
   override readonly name = 'InvalidConfig';
   readonly problems: readonly Problem[];
@@ -22,19 +23,22 @@ export class InvalidConfig extends Error {
   }
 }
 
-/** Ends the search for more problems, because that would do the work that the limit prevents. */
+/**
+ * The error for a configuration that exceeds a limit. It ends the search for further problems, which would do the very
+ * work that the limit prevents.
+ */
 export class LimitExceeded extends InvalidConfig {
   constructor(at: Position, message: string) {
     super([{ ...at, message }]);
   }
 }
 
-/** As compilers write it, so that editors can jump there. */
+/** Formats a problem as compilers do, so that editors can jump to its position. */
 export function formatProblem({ file, line, column, message }: Problem): string {
   return `${file}:${line}:${column}: ${message}`;
 }
 
-/** @throws any error that is not about the configuration */
+/** Returns the problems of an `InvalidConfig`, and rethrows any other error. */
 export function configProblems(error: unknown): readonly Problem[] {
   if (error instanceof InvalidConfig) return error.problems;
   throw error;
@@ -44,17 +48,20 @@ export function distinctProblems(problems: readonly Problem[]): Problem[] {
   return [...new Map(problems.map((problem) => [formatProblem(problem), problem])).values()];
 }
 
+/** Throws an `InvalidConfig` with a single problem. */
 export function fail(at: Position, message: string): never {
   throw new InvalidConfig([{ ...at, message }]);
 }
 
-/** @throws InvalidConfig with each problem once, if there are any */
+/** Throws an `InvalidConfig` with the distinct problems, if there are any. */
 export function failOn(problems: readonly Problem[]): void {
   if (problems.length === 0) return;
   throw new InvalidConfig(distinctProblems(problems));
 }
 
-/** Like `map`, but it continues after a problem, so that all are reported together. */
+/**
+ * Maps the items like `Array.map`, but continues after an `InvalidConfig`, so that all problems are reported together.
+ */
 export function mapAll<Item, Result>(items: Iterable<Item>, convert: (item: Item) => Result): Result[] {
   const failures = new Set<InvalidConfig>();
   const results: Result[] = [];
@@ -70,7 +77,7 @@ export function mapAll<Item, Result>(items: Iterable<Item>, convert: (item: Item
   return results;
 }
 
-/** Like `Promise.all`, but it reports the problems of all. */
+/** Awaits the promises like `Promise.all`, but reports the problems of all that fail. */
 export async function awaitAll<Result>(promises: readonly Promise<Result>[]): Promise<Result[]> {
   return mapAll(await Promise.allSettled(promises), (result) => {
     if (result.status === 'rejected') throw result.reason;
@@ -78,12 +85,12 @@ export async function awaitAll<Result>(promises: readonly Promise<Result>[]): Pr
   });
 }
 
-/** For errors that have no position. */
+/** Throws a `Rejection` for an error whose position is not known here. `locate` adds the position. */
 export function reject(message: string): never {
   throw new Rejection('invalidRequest', message);
 }
 
-/** Reports a `Rejection` as a problem at a position. */
+/** Runs `work`, and reports a `Rejection` from it as a problem at the given position. */
 export async function locate<Result>(at: Position, work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();

@@ -43,7 +43,10 @@ const HEADER_SCHEMA = {
   },
 };
 
-/** The published schema does not allow for variables in locations, and it lacks the includes of child pipelines. */
+/**
+ * The schema of an entry of `include`. GitLab's published schema does not allow variables in locations, and lacks the
+ * includes of child pipelines.
+ */
 const INCLUDE_SCHEMA = {
   type: ['string', 'object'],
   additionalProperties: false,
@@ -68,7 +71,7 @@ interface IncludeEntry extends Include {
   readonly inputs: ReadonlyMap<string, Tree>;
 }
 
-/** All files of a configuration, with their inputs inserted, merged into one map. */
+/** Loads all files of a configuration, inserts their inputs, and merges them into one map. */
 export function resolveIncludes(request: ConfigRequest): Promise<MapTree> {
   const { root, repository } = request;
   const origin = { repository, prefix: '' };
@@ -90,7 +93,10 @@ class FileLoader {
     this.#request = request;
   }
 
-  /** @param parents the inclusions that led to this one */
+  /**
+   * Loads a file, merged with all files that it includes.
+   * @param parents the inclusions that led to this one
+   */
   async load(inclusion: Inclusion, parents: readonly Inclusion[]): Promise<MapTree> {
     rejectCycle(inclusion, parents);
     const { file, inputs } = inclusion;
@@ -157,7 +163,9 @@ class FileLoader {
   async #applyHeader(header: Tree, body: Tree, { file, inputs }: Inclusion): Promise<Tree> {
     failOn(validate(HEADER_SCHEMA, header, 'header'));
     const spec = childOf(header, 'spec');
-    const shared = await this.#mapIncludes(spec, file.origin, (one) => this.#parse(one.file, one.inputs.at));
+    const shared = await this.#mapIncludes(spec, file.origin, (included) =>
+      this.#parse(included.file, included.inputs.at),
+    );
     const declared = joinInputs([...shared.map(([first]) => first), spec]);
     const exposed = itemsOf(childOf(spec, 'component')).map(textOf);
     const component = exposed.map(
@@ -180,11 +188,14 @@ function joinInputs(specs: readonly (Tree | undefined)[]): ReadonlyMap<string, T
   return inputs;
 }
 
-/** A file may include itself with other inputs, because a rule can end that recursion. */
+/**
+ * Fails if a file includes itself with the same inputs. Other inputs are allowed, because a rule can end that
+ * recursion.
+ */
 function rejectCycle(inclusion: Inclusion, parents: readonly Inclusion[]): void {
   const inputsOf = ({ inputs }: Inclusion): string => textOf(mapTree(inputs.values, inputs.at));
   const start = parents.findIndex(
-    (one) => one.file.name === inclusion.file.name && inputsOf(one) === inputsOf(inclusion),
+    (parent) => parent.file.name === inclusion.file.name && inputsOf(parent) === inputsOf(inclusion),
   );
   if (start === -1) return;
   const names = [...parents.slice(start), inclusion].map(({ file }) => file.name);
@@ -202,16 +213,16 @@ function readInclude(written: Tree, variables: ReadonlyMap<string, string>): Inc
   const [kind, ...more] = INCLUDE_KINDS.filter((key) => childOf(entry, key) !== undefined);
   if (kind === undefined || more.length > 0)
     fail(entry.at, `each include must use exactly one of: ${INCLUDE_KINDS.join(', ')}`);
-  const all = (key: string): readonly string[] => itemsOf(childOf(entry, key)).map(expand);
-  const one = (key: string): string | null => all(key)[0] || null;
+  const valuesOf = (key: string): readonly string[] => itemsOf(childOf(entry, key)).map(expand);
+  const firstValueOf = (key: string): string | null => valuesOf(key)[0] || null;
   const rules = childOf(entry, 'rules');
   return {
     kind,
-    location: one(kind) ?? '',
-    files: all('file'),
-    ref: one('ref'),
-    job: one('job'),
-    integrity: one('integrity'),
+    location: firstValueOf(kind) ?? '',
+    files: valuesOf('file'),
+    ref: firstValueOf('ref'),
+    job: firstValueOf('job'),
+    integrity: firstValueOf('integrity'),
     rules: rules === undefined ? null : itemsOf(rules).map(toJsonMap),
     inputs: entriesOf(childOf(entry, 'inputs')),
   };

@@ -23,13 +23,16 @@ import { validate } from './validate.ts';
 
 export interface GivenInputs {
   readonly values: ReadonlyMap<string, Tree>;
-  /** `text`: from a command line, where other types are written as JSON. */
+  /**
+   * How the values are written. With `text` they come from a command line, where types other than strings are written
+   * as JSON.
+   */
   readonly form: 'typed' | 'text';
-  /** Where the file is included. */
+  /** The position at which the file is included. */
   readonly at: Position;
 }
 
-/** The value of each input of `spec:inputs`. */
+/** Returns the validated value of each input that `spec:inputs` declares. */
 export function resolveInputs(declared: ReadonlyMap<string, Tree>, given: GivenInputs): MapTree {
   mapAll(given.values, ([name, { at }]) => declared.has(name) || fail(at, `unknown input arguments: ${name}`));
   const schema = schemaAt('#/definitions/baseInput');
@@ -43,15 +46,18 @@ export function resolveInputs(declared: ReadonlyMap<string, Tree>, given: GivenI
   return mapTree(values, given.at);
 }
 
-/** The first rule that matches gives the input its `default` and `options`. Without one, the input is optional. */
+/**
+ * Returns the spec of an input with the `default` and `options` of its first matching rule. If no rule matches, the
+ * input is optional.
+ */
 function applyRules(spec: Tree, values: ReadonlyMap<string, Tree>): Tree {
-  const rule = itemsOf(childOf(spec, 'rules')).find((one) => holds(childOf(one, 'if'), values));
+  const rule = itemsOf(childOf(spec, 'rules')).find((candidate) => holds(childOf(candidate, 'if'), values));
   return mapTree([...entriesOf(spec), ...entriesOf(rule ?? fromJson({ default: null }, spec.at))], spec.at);
 }
 
 function holds(condition: Tree | undefined, values: ReadonlyMap<string, Tree>): boolean {
   if (condition === undefined) return true;
-  // Inputs become variables, because the text in a condition cannot contain every character.
+  // The inputs are passed as variables, because a string literal in a condition cannot contain every character.
   const variables: Variable[] = [];
   const expression = textOf(condition).replaceAll(BLOCK, (_block, access: string) => {
     const name = access.trim().replace(/^inputs\./, '');
@@ -90,7 +96,7 @@ function convert(value: Tree, type: string, form: GivenInputs['form']): Tree {
   try {
     return fromJson(JSON.parse(value.text) as Json, value.at);
   } catch {
-    // The check of its type reports it.
+    // The value stays text, which the type check then reports.
     return value;
   }
 }

@@ -15,12 +15,12 @@ import {
   without,
 } from './tree.ts';
 
-/** GitLab's limit. */
+/** GitLab's limit on the length of a chain of `extends`. */
 const EXTENDS_LEVELS = 11;
 
 interface Extended {
   readonly map: MapTree;
-  /** The length of its longest chain of bases. */
+  /** The length of the map's longest chain of bases. */
   readonly levels: number;
 }
 
@@ -40,7 +40,10 @@ export function resolveExtends(root: MapTree): MapTree {
     if (known !== undefined) return known;
     const found = mapAll(itemsOf(keyword), (item) => findBase(root, name, item));
     const bases = found.map(([key, base]) => extend(key, base, [...extenders, name]));
-    for (const { map } of bases) checkSize((copied += map.size), keyword.at);
+    for (const { map } of bases) {
+      copied += map.size;
+      checkSize(copied, keyword.at);
+    }
     const extended = {
       map: merge([...bases.map(({ map }) => map), without(own, 'extends')], own.at),
       levels: 1 + bases.reduce((most, { levels }) => Math.max(most, levels), 0),
@@ -63,7 +66,9 @@ function findBase(root: MapTree, extender: string, item: Tree): readonly [string
   return [name, base];
 }
 
-/** Replaces each `!reference` by the value that it names. As in GitLab, a path cannot lead through another reference. */
+/**
+ * Replaces each `!reference` by the value that it names. As in GitLab, a path cannot lead through another reference.
+ */
 export function resolveReferences(root: MapTree): Tree {
   const resolved = new Map<Tree, Tree>();
   const following = new Set<Tree>();

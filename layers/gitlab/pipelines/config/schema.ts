@@ -9,8 +9,8 @@ const REPORTS = 'definitions/artifacts/properties/reports/properties';
 const INPUT_RULES = 'definitions/configInputs/patternProperties/.*/oneOf/0/allOf/1/properties/rules';
 const RULE = published.definitions.rules.items.anyOf[0];
 const WORKFLOW_RULE = published.properties.workflow.properties.rules.items;
-const DOCUMENTED_FAILURES = published.definitions.retry_errors.oneOf.map((one) => one.const);
-/** `retry:when` accepts every reason for which the server can fail a job. */
+const DOCUMENTED_FAILURES = published.definitions.retry_errors.oneOf.map((failure) => failure.const);
+/** The undocumented values of `retry:when`, which accepts every reason for which the server can fail a job. */
 const OTHER_FAILURES = `
   bridge_pipeline_is_child_pipeline builds_disabled ci_quota_exceeded deployment_rejected
   downstream_bridge_project_not_found downstream_pipeline_creation_failed downstream_project_trigger_resolved_to_empty
@@ -25,9 +25,12 @@ const OTHER_FAILURES = `
   .trim()
   .split(/\s+/);
 
-/** The published schema is meant for editors. These values make it agree with the server. */
+/**
+ * Replacements for parts of the published schema, by path. That schema is meant for editors, and these make it agree
+ * with the server.
+ */
 const CORRECTIONS: Readonly<Record<string, unknown>> = {
-  // The schema allows lists and text where a `!reference` or an input may stand. They are resolved by now.
+  // The schema allows lists and text where a `!reference` or an input may stand. Both are resolved before validation.
   'properties/stages': STRINGS,
   'definitions/tags': STRINGS,
   'definitions/script': STRING_OR_STRINGS,
@@ -82,7 +85,7 @@ const CORRECTIONS: Readonly<Record<string, unknown>> = {
   [`${REPORTS}/performance`]: STRING_OR_STRINGS,
   [`${REPORTS}/requirements_v2`]: STRING_OR_STRINGS,
 
-  // These only improve messages. A `reason` explains the `pattern` next to it.
+  // The remaining corrections only improve messages. A `reason` explains the `pattern` next to it.
   'definitions/cache_item/properties/key/oneOf/0/reason': 'cannot contain the "/" character and cannot be "." or ".."',
   'definitions/cache_item/properties/policy/reason': 'should be a variable or one of: pull-push, push, pull',
   [`${JOB}/coverage/reason`]: 'must be a regular expression between slashes',
@@ -90,7 +93,7 @@ const CORRECTIONS: Readonly<Record<string, unknown>> = {
 
 const SCHEMA = correct(structuredClone(published));
 
-/** A part of GitLab's schema. @param pointer as `#/definitions/rules` */
+/** Returns the part of the corrected schema at a pointer such as `#/definitions/rules`. */
 export function schemaAt(pointer: string): SchemaObject {
   return descend(SCHEMA, pointer.split('/').slice(1));
 }

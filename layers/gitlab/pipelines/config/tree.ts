@@ -9,7 +9,7 @@ import { LimitExceeded, type Position } from './problem.ts';
 export type Tree = ScalarTree | ListTree | MapTree;
 
 interface AnyTree {
-  /** For a value in a map, the position of its key. */
+  /** The position of the value. A value in a map has the position of its key. */
   readonly at: Position;
   readonly size: number;
   readonly depth: number;
@@ -18,7 +18,7 @@ interface AnyTree {
 export interface ScalarTree extends AnyTree {
   readonly kind: 'scalar';
   readonly value: null | boolean | number | string;
-  /** As Ruby prints it, which distinguishes `1.0` from `1`. */
+  /** The value as Ruby prints it, which distinguishes `1.0` from `1`. */
   readonly text: string;
 }
 
@@ -32,7 +32,7 @@ export interface MapTree extends AnyTree {
   readonly entries: ReadonlyMap<string, Tree>;
 }
 
-/** Long text counts as several values, so that repeating it is limited, too. */
+/** The number of characters that count as one more value, so that the size limit also restricts repeating long text. */
 const CHARACTERS_PER_VALUE = 100;
 
 export function scalarTree(value: ScalarTree['value'], at: Position, text = String(value ?? '')): ScalarTree {
@@ -80,7 +80,7 @@ export function isNull(tree: Tree): boolean {
   return tree.kind === 'scalar' && tree.value === null;
 }
 
-/** A key that is null counts as missing. */
+/** Returns the value of a key in a map, or undefined if it is missing or null. */
 export function childOf(tree: Tree | undefined, key: string): Tree | undefined {
   const child = entriesOf(tree).get(key);
   return child === undefined || isNull(child) ? undefined : child;
@@ -90,7 +90,7 @@ export function entriesOf(tree: Tree | undefined): ReadonlyMap<string, Tree> {
   return tree?.kind === 'map' ? tree.entries : new Map();
 }
 
-/** For keywords that accept one value or nested lists of values. */
+/** Returns the values of a keyword that accepts either one value or nested lists of values. */
 export function itemsOf(tree: Tree | undefined): readonly Tree[] {
   if (tree === undefined) return [];
   return tree.kind === 'list' ? tree.items.flatMap(itemsOf) : [tree];
@@ -100,7 +100,7 @@ export function stringOf(tree: Tree | undefined): string | undefined {
   return tree?.kind === 'scalar' && typeof tree.value === 'string' ? tree.value : undefined;
 }
 
-/** As Ruby prints a value. */
+/** Formats a value as Ruby prints it. */
 export function textOf(tree: Tree): string {
   if (tree.kind === 'scalar') return tree.text;
   if (tree.kind === 'map') return JSON.stringify(toJson(tree));
@@ -114,7 +114,10 @@ export function without(map: MapTree, key: string): MapTree {
   );
 }
 
-/** Maps merge deeply; any other value replaces the earlier ones. A key keeps its first place in the order. */
+/**
+ * Merges maps deeply. A value that is not a map replaces the earlier ones, and a key keeps the place in the order where
+ * it first appeared.
+ */
 export function merge(maps: readonly MapTree[], at: Position): MapTree {
   const pairs = maps.flatMap(({ entries }) => [...entries]);
   const byKey = Map.groupBy(pairs, ([key]) => key);
@@ -127,7 +130,7 @@ export function merge(maps: readonly MapTree[], at: Position): MapTree {
   return mapTree(merged, at);
 }
 
-/** For a missing value, the position of its nearest parent. */
+/** Returns the position of the value at a path, or that of its nearest parent if the value is missing. */
 export function positionIn(tree: Tree, [key, ...rest]: KeyPath): Position {
   if (key === undefined || tree.kind === 'scalar') return tree.at;
   const child = tree.kind === 'map' ? tree.entries.get(String(key)) : tree.items[Number(key)];

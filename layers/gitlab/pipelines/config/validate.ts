@@ -6,7 +6,7 @@ import { positionIn, toJson, type Tree } from './tree.ts';
 interface Violation {
   readonly path: readonly string[];
   readonly reason: string;
-  /** The key of the map at `path` that is wrong. */
+  /** The offending key of the map at `path`. */
   readonly key?: string;
 }
 
@@ -19,11 +19,11 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
   object: 'a hash',
 };
 
-/** GitLab does not enforce them. */
+/** The schema keywords that GitLab does not enforce. */
 const IGNORED = ['minItems', 'uniqueItems', 'format'];
 /**
- * These replace the keywords of ajv. They compile a part of the schema only when a value needs it, which saves most of
- * the start-up time, and they report the violations of one alternative instead of all.
+ * Replacements for some keywords of ajv. They compile a part of the schema only when a value needs it, which saves most
+ * of the start-up time, and they report the violations of one alternative instead of all.
  */
 const DEFERRED: Readonly<Record<string, (schema: never, value: unknown) => readonly Violation[]>> = {
   $ref: (pointer: string, value) => check(schemaAt(pointer), value),
@@ -33,7 +33,10 @@ const DEFERRED: Readonly<Record<string, (schema: never, value: unknown) => reado
 
 const ajv = createAjv();
 
-/** @param location how GitLab names the value in messages, as `jobs:test` */
+/**
+ * Returns the problems of a value that does not fit a schema.
+ * @param location how GitLab names the value in messages, such as `jobs:test`
+ */
 export function validate(schema: SchemaObject, tree: Tree, location: string): readonly Problem[] {
   return check(schema, toJson(tree)).map(({ path, reason, key }) => ({
     ...positionIn(tree, key === undefined ? path : [...path, key]),
@@ -66,12 +69,12 @@ function check(schema: SchemaObject, value: unknown): readonly Violation[] {
   return [...byPlace.values()].flatMap((same) => same.slice(0, 1));
 }
 
-/** The violations of the alternative that the author most likely meant. */
+/** Returns the violations of the alternative that the author most likely meant, or none if any alternative fits. */
 function checkClosest(alternatives: readonly SchemaObject[], value: unknown): readonly Violation[] {
   const schemas = alternatives.map(dereference);
   const cost = (violations: readonly Violation[]): number => violations.filter(({ path }) => path.length === 0).length;
   let closest: readonly Violation[] | undefined;
-  for (const schema of schemas.filter((one) => fitsType(one, value))) {
+  for (const schema of schemas.filter((alternative) => fitsType(alternative, value))) {
     const violations = check(schema, value);
     if (violations.length === 0) return [];
     if (closest === undefined || cost(violations) < cost(closest)) closest = violations;

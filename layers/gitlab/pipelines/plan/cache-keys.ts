@@ -16,15 +16,17 @@ export class CacheKeys {
   }
 
   /**
-   * `files_commits` depends on the content too, because the changes of a working copy have no commit.
-   * @param index its place among the caches of its job
+   * Returns the key of a cache. `files_commits` hashes the content just as `files` does, because the changes of a
+   * working copy have no commit.
+   * @param index the position of the cache among those of its job
    */
   async keyOf({ key = DEFAULT_KEY }: CacheKeyword, index: number, variables: Variables): Promise<string> {
     if (typeof key !== 'object') return String(key);
     const globs = (key.files ?? key.files_commits ?? []).map((glob) => variables.expandKnown(glob));
     const digest = await this.#hashes.getOrInsertComputed(globs.join('\0'), () => this.#hashFiles(globs));
-    // Caches whose files are the same or missing would otherwise replace each other.
-    return `${key.prefix ?? `${index}_${hash('sha256', globs.join('\0')).slice(0, 8)}`}-${digest}`;
+    // Without a prefix, caches whose files are the same or missing would replace each other.
+    const prefix = key.prefix ?? `${index}_${hash('sha256', globs.join('\0')).slice(0, 8)}`;
+    return `${prefix}-${digest}`;
   }
 
   async #hashFiles(globs: readonly string[]): Promise<string> {

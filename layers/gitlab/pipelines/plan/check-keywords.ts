@@ -1,4 +1,4 @@
-// What GitLab rejects for every event, although its schema accepts it.
+// These checks find what GitLab rejects for every event, although its schema accepts it.
 import type { KeyPath } from '../config/config.ts';
 import { parseExpression, parsePattern } from '../variables/expression.ts';
 import type { Definition } from './definitions.ts';

@@ -5,7 +5,7 @@ import { Findings } from './findings.ts';
 import { type ImageKeyword, listOf } from './keywords.ts';
 import type { ImageUser } from './unset-in-images.ts';
 
-/** Only the cluster knows whether it applies. */
+/** A warning that a Docker daemon needs privileges. Only the cluster knows whether it would grant them. */
 export interface DaemonWarning extends Problem {
   /** The image of the service. */
   readonly daemon: string;
@@ -15,7 +15,7 @@ export function isDaemonWarning(problem: Problem): problem is DaemonWarning {
   return 'daemon' in problem;
 }
 
-/** One warning for each service that is a Docker daemon. */
+/** Returns one warning for each service that is a Docker daemon. */
 export function daemonWarnings({ config, jobs }: Definitions, users: readonly ImageUser[]): DaemonWarning[] {
   // `imageWarnings` reports the names that cannot be expanded.
   const ignored = new Findings(config);

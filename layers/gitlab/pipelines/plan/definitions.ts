@@ -19,10 +19,11 @@ export interface Definition {
   readonly kind: 'script' | 'trigger';
   readonly stage: string;
   readonly keywords: JobKeywords;
-  /** Where one of its keywords is written: in the job, in `default` or at the top level. */
+  /** Returns the path at which a keyword of the job is written: in the job, in `default` or at the top level. */
   pathOf(keyword: string): KeyPath;
 }
 
+/** One job that a definition yields. A definition with `parallel` yields several. */
 export interface Instance extends Variant {
   readonly definition: Definition;
 }
@@ -33,7 +34,7 @@ export interface Definitions {
   readonly globals: GlobalKeywords;
   readonly stages: readonly string[];
   readonly jobs: ReadonlyMap<string, Definition>;
-  /** By name, with `parallel` expanded. */
+  /** The jobs by name, with `parallel` expanded. */
   readonly instances: ReadonlyMap<string, Instance>;
   /** The names of the instances of each definition. */
   readonly groups: ReadonlyMap<string, readonly string[]>;
@@ -42,7 +43,7 @@ export interface Definitions {
 /** One of the jobs that a definition stands for. */
 interface Variant {
   readonly name: string;
-  /** Null: the definition has no `parallel`. The index counts from 1. */
+  /** The job's index, from 1, among the instances of `parallel`, and their number. Null without `parallel`. */
   readonly node: { readonly index: number; readonly total: number } | null;
   readonly matrix: readonly Variable[];
 }
@@ -51,7 +52,10 @@ const DEFAULT_STAGES = ['build', 'test', 'deploy'];
 
 const MAX_MATRIX_JOBS = 200;
 
-/** @throws InvalidConfig if there are too many jobs */
+/**
+ * Applies the defaults to the jobs of a configuration, and expands `parallel`.
+ * @throws InvalidConfig if there are too many jobs
+ */
 export function readDefinitions(config: Config, findings: Findings): Definitions {
   const globals = config.globals as GlobalKeywords;
   const listed = (globals.stages ?? DEFAULT_STAGES).filter((stage) => !isEdgeStage(stage));
@@ -61,7 +65,7 @@ export function readDefinitions(config: Config, findings: Findings): Definitions
   for (const [name, definition] of jobs) {
     const variants =
       findings.attempt([name, 'parallel'], () => expandParallel(name, definition.keywords.parallel)) ?? [];
-    // Of instances with the same name, GitLab keeps the last one.
+    // If several instances have the same name, GitLab keeps the last one.
     for (const variant of variants) instances.set(variant.name, { ...variant, definition });
     groups.set(name, [...new Set(variants.map((variant) => variant.name))]);
     if (instances.size > LIMITS.pipelineJobs) {
@@ -92,7 +96,10 @@ function define(name: string, own: JobKeywords, globals: GlobalKeywords): Defini
   return { name, kind, stage: own.stage ?? 'test', keywords, pathOf };
 }
 
-/** @throws Rejection for an invalid matrix */
+/**
+ * Returns the jobs that `parallel` makes of a definition, or a single job without it.
+ * @throws Rejection for an invalid matrix
+ */
 export function expandParallel(name: string, parallel: JobKeywords['parallel']): readonly Variant[] {
   if (parallel === undefined) return [{ name, node: null, matrix: [] }];
   if (typeof parallel === 'number') {
@@ -109,7 +116,10 @@ export function expandParallel(name: string, parallel: JobKeywords['parallel']):
   }));
 }
 
-/** Replaces `$[[ matrix.NAME ]]`. @throws Rejection for a name that the matrix does not have */
+/**
+ * Replaces each `$[[ matrix.NAME ]]` by its value.
+ * @throws Rejection for a name that the matrix does not have
+ */
 export function interpolateMatrix(text: string, { matrix }: Variant): string {
   return text.replaceAll(/\$\[\[\s*matrix\.([\w-]+)\s*\]\]/g, (_, name: string) => {
     const variable = matrix.find(({ key }) => key === name);
@@ -127,7 +137,7 @@ function expandMatrix(matrix: Matrix): readonly (readonly Variable[])[] {
     throw new Rejection('tooLarge', `matrix generates too many jobs (maximum is ${MAX_MATRIX_JOBS})`);
   }
   return entries.flatMap((axes) =>
-    axes.reduce<Variable[][]>((rows, axis) => rows.flatMap((row) => axis.map((one) => [...row, one])), [[]]),
+    axes.reduce<Variable[][]>((rows, axis) => rows.flatMap((row) => axis.map((variable) => [...row, variable])), [[]]),
   );
 }
 

@@ -19,7 +19,8 @@ const TENS_AND_ONES = new RegExp(`\\b(${TENS.join('|')})(?:[ -](${NUMBERS.slice(
 const FILLERS = new Set(['and', 'with', 'plus']);
 
 /**
- * The milliseconds of a duration in GitLab's notation: `90`, `1h 30m`, `3 weeks and 2 days`, `one day` or `1:30:00`.
+ * Converts a duration in GitLab's notation to milliseconds: `90`, `1h 30m`, `3 weeks and 2 days`, `one day` or
+ * `1:30:00`.
  * @throws Rejection `invalidRequest`
  */
 export function durationMs(written: string | number): number {
@@ -45,7 +46,7 @@ function withDigits(text: string): string {
     });
 }
 
-/** NaN if the text is not a duration. */
+/** Converts a duration with units to seconds. Returns NaN if the text is not a duration. */
 function secondsOfWords(text: string): number {
   // A unit at the beginning needs no number.
   const plain = withDigits(text).replace(/^(?=[a-z])/, '1');

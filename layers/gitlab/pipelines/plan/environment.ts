@@ -8,7 +8,7 @@ const NAME_RULE = 'can contain only up to 255 letters, digits, spaces and - _ / 
 const SLUG_LENGTH = 24;
 const SUFFIX_LENGTH = 6;
 
-/** How GitLab guesses the tier from the name. The first match counts. */
+/** The patterns by which GitLab guesses the tier of an environment from its name. The first match counts. */
 const TIERS: Readonly<Record<string, RegExp>> = {
   development: /dev|review|trunk/i,
   testing: /te?st|int|ac(ce)?pt|qa|qc|control|quality/i,
@@ -20,7 +20,10 @@ export function guessTier(name: string): string {
   return Object.entries(TIERS).find(([, pattern]) => pattern.test(name))?.[0] ?? 'other';
 }
 
-/** A name that has to be changed gets a part of its hash, so that different names have different slugs. */
+/**
+ * Returns the value of `CI_ENVIRONMENT_SLUG`. A name that has to be changed gets a part of its hash as a suffix, so
+ * that different names have different slugs.
+ */
 export function environmentSlug(name: string): string {
   const lower = name.toLowerCase();
   const slug = (/^[a-z]/.test(lower) ? lower : `env-${lower}`).replaceAll(/[^a-z0-9]+/g, '-');

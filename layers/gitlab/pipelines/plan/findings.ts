@@ -11,7 +11,7 @@ export class Findings {
     this.#config = config;
   }
 
-  /** By file and line. */
+  /** Returns the problems, sorted by file and line. */
   list(): Problem[] {
     return [...this.#problems.values()].toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
   }
@@ -21,7 +21,7 @@ export class Findings {
     this.#problems.set(formatProblem(problem), problem);
   }
 
-  /** Puts the name of the keyword before the message, as in `jobs:test:rules:if`. */
+  /** Adds a problem whose message begins with the path of the keyword, such as `jobs:test:rules:if`. */
   invalid(path: KeyPath, message: string): void {
     const keys = path.filter((key) => typeof key === 'string');
     this.add(path, `${this.#config.jobs.has(String(path[0])) ? 'jobs:' : ''}${keys.join(':')} ${message}`);
@@ -33,7 +33,7 @@ export class Findings {
     this.invalid(path, error.message);
   }
 
-  /** @returns null if `read` throws a rejection, which is recorded */
+  /** Returns the result of `read`. If that throws a rejection, records it and returns null. */
   attempt<T>(path: KeyPath, read: () => T): T | null {
     try {
       return read();
@@ -43,13 +43,13 @@ export class Findings {
     }
   }
 
-  /** @throws InvalidConfig */
+  /** Throws an `InvalidConfig` if any problem was recorded. */
   throwIfAny(): void {
     if (this.#problems.size > 0) throw new InvalidConfig(this.list());
   }
 }
 
-/** The file and line of a keyword, for explanations. */
+/** Formats the position of a keyword as `FILE:LINE`, for explanations. */
 export function placeOf(config: Config, path: KeyPath): string {
   const { file, line } = config.positionOf(path);
   return `${file}:${line}`;

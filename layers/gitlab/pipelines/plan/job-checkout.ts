@@ -1,10 +1,10 @@
-// Which commits and submodules a job gets, according to its variables.
+// This module decides from the variables of a job which commits and submodules it gets.
 import { posix } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { Variables } from '../../rules/job/variables.ts';
 import { globMatcher } from './path-patterns.ts';
 
-/** 0 stands for all commits. */
+/** The number of commits that a job gets of the project and of each submodule. 0 stands for all commits. */
 export interface Depths {
   readonly depth: number;
   readonly submoduleDepth: number;
@@ -20,23 +20,23 @@ export interface CheckoutVariant extends Depths {
 
 export interface SubmoduleInfo {
   readonly path: string;
-  /** The path of the submodule of the project that contains it, or its own path. */
+  /** The path of the top-level submodule that contains this one, or its own path if it is not nested. */
   readonly outermost: string;
-  /** Why jobs cannot get it, or null. */
+  /** The reason why jobs cannot get the submodule, or null if they can. */
   readonly problem: string | null;
 }
 
 export interface Checkouts {
-  /** Those that a runner would update. */
+  /** The submodules that a runner would update. */
   readonly submodules: readonly SubmoduleInfo[];
-  /** The first has no submodules. */
+  /** The uploaded forms of the project's folder. The first has no submodules. */
   readonly variants: readonly CheckoutVariant[];
 }
 
-/** The expanded value of a variable of a job. Undefined: it is not set. */
+/** Returns the expanded value of a job's variable, or undefined if it is not set. */
 export type Lookup = (key: string) => string | undefined;
 
-/** GitLab's default for new projects. */
+/** GitLab's default `GIT_DEPTH` for new projects. */
 const DEFAULT_DEPTH = 20;
 export const SUBMODULE_STRATEGIES: readonly string[] = ['none', 'normal', 'recursive'];
 const MAX_DEPTH = 2 ** 31 - 1;
@@ -51,7 +51,7 @@ function needsSources(valueOf: Lookup): boolean {
   return !['none', 'empty'].includes(valueOf('GIT_STRATEGY') ?? '');
 }
 
-/** As for the server, a `GIT_DEPTH` that is not a number means 0. */
+/** Returns the depths that a job requests. As on the server, a `GIT_DEPTH` that is not a number means 0. */
 export function depthsOf(valueOf: Lookup): Depths {
   const clamp = (text: string): number => Math.min(Math.max(Number.parseInt(text, 10) || 0, 0), MAX_DEPTH);
   const depth = clamp(valueOf('GIT_DEPTH') ?? String(DEFAULT_DEPTH));
@@ -69,10 +69,10 @@ export function selectSubmodules(all: readonly SubmoduleInfo[], valueOf: Lookup)
 }
 
 /**
- * The root digest for a job. If its variables were not known when the pipeline started, it may get more submodules and
- * commits than it requests.
- * @returns null if it needs none
- * @throws Rejection `notFound` if it would get fewer, `invalidRequest` for an unknown strategy
+ * Returns the root digest of the smallest uploaded variant that satisfies a job, or null if the job needs no sources.
+ * If its variables were not known when the pipeline started, the job may get more submodules and commits than it
+ * requests.
+ * @throws Rejection `notFound` if the job would get fewer, `invalidRequest` for an unknown strategy
  */
 export function rootFor({ submodules, variants }: Checkouts, valueOf: Lookup): string | null {
   if (!needsSources(valueOf)) return null;
@@ -81,7 +81,7 @@ export function rootFor({ submodules, variants }: Checkouts, valueOf: Lookup): s
     throw new Rejection('invalidRequest', `GIT_SUBMODULE_STRATEGY is ${strategy}, not none, normal or recursive`);
   }
   const selected = selectSubmodules(submodules, valueOf);
-  const problem = selected.find((one) => one.problem !== null)?.problem;
+  const problem = selected.find((submodule) => submodule.problem !== null)?.problem;
   if (problem) throw new Rejection('notFound', problem);
   const wanted = depthsOf(valueOf);
   const excess = (variant: Depths, key: keyof Depths): number =>
@@ -103,14 +103,17 @@ export function rootFor({ submodules, variants }: Checkouts, valueOf: Lookup): s
 }
 
 function matchesAll(pathspecs: readonly string[], path: string): boolean {
-  const { included = [], excluded = [] } = Object.groupBy(pathspecs, (one) =>
-    EXCLUDE.test(one) ? 'excluded' : 'included',
+  const { included = [], excluded = [] } = Object.groupBy(pathspecs, (pathspec) =>
+    EXCLUDE.test(pathspec) ? 'excluded' : 'included',
   );
   const matches = (pathspec: string): boolean => matchesPathspec(pathspec.replace(EXCLUDE, ''), path);
   return (included.length === 0 || included.some(matches)) && !excluded.some(matches);
 }
 
-/** It also matches what is below it, and its wildcards match slashes. */
+/**
+ * Returns whether a git pathspec matches a path. A pathspec also matches everything below it, and its wildcards match
+ * slashes.
+ */
 function matchesPathspec(pathspec: string, path: string): boolean {
   const pattern = posix.normalize(pathspec).replace(/\/$/, '');
   const flat = (text: string): string => text.replaceAll('/', '\0');

@@ -10,17 +10,23 @@ export interface VariableContext {
   readonly pipelineName: string | null;
 }
 
-/** The end of a name by which GitLab groups jobs, also those that are numbered manually. */
+/** Matches the suffix that GitLab removes from a name to group jobs, including jobs that are numbered manually. */
 const GROUP_SUFFIX = /(?:[\s:]+(?:\[.*\]|\d+[\s:/\\]+\d+)){1,3}\s*$/;
 
-/** What the conditions of a job can use. The slug of an environment is only known once the job exists. */
+/**
+ * Returns the variables that the conditions of a job can use. The slug of the environment is left out, because it is
+ * only known once the job exists.
+ */
 export function variablesForRules(context: VariableContext, instance: Instance): Variables {
   const job = jobVariables(context, instance, {});
   const predefined = job.predefined.filter(({ key }) => key !== 'CI_ENVIRONMENT_SLUG');
   return Variables.ofJob(context.given, { ...job, predefined });
 }
 
-/** @param rule the one that matched */
+/**
+ * Returns the variables and the environment that belong to one job.
+ * @param rule the rule that matched
+ */
 export function jobVariables(context: VariableContext, instance: Instance, rule: Rule): JobVariables {
   const { keywords } = instance.definition;
   const inherited = context.inherited.filter(({ key }) => inherits(keywords.inherit?.variables, key));

@@ -1,4 +1,4 @@
-// The shapes that GitLab's schema guarantees, for the keywords that planning reads.
+// These types describe the keywords that planning reads, in the shapes that GitLab's schema guarantees.
 import type { Json } from '../config/config.ts';
 import type { KeptFiles } from '../../rules/job/ci-job.ts';
 import type { Variable } from '../../rules/job/variables.ts';

@@ -11,7 +11,10 @@ export interface UnlinkedJob {
 
 const MAX_NEEDS = 50;
 
-/** Determines which jobs each job waits for, and whose artifacts it gets. @param all sorted by stage */
+/**
+ * Determines which jobs each job waits for, and whose artifacts it gets.
+ * @param all the jobs, sorted by stage
+ */
 export function linkJobs(context: GraphContext, all: readonly UnlinkedJob[]): readonly PlannedJob[] {
   const order = new Map(all.map(({ job }, index) => [job.name, index]));
   const producers = new Set(all.filter(hasArtifacts).map(({ job }) => job.name));

@@ -5,7 +5,7 @@ import { type Definition, type Definitions, type Instance, interpolateMatrix, ex
 import type { Findings } from './findings.ts';
 import { type JobKeywords, listOf, needsOf, triggerOf } from './keywords.ts';
 
-/** A need of one job of the same pipeline. */
+/** An entry of `needs` that refers to one job of the same pipeline. */
 export interface Need {
   readonly name: string;
   readonly artifacts: boolean;
@@ -17,7 +17,10 @@ export interface GraphContext extends Definitions {
   readonly findings: Findings;
 }
 
-/** Expands needs of parallel jobs, and leaves out those of other pipelines. @param owner the path of the job or rule */
+/**
+ * Resolves `needs` to single jobs. A parallel job is expanded, and jobs of other pipelines are left out.
+ * @param owner the path of the job or rule
+ */
 export function resolveNeeds(
   context: GraphContext,
   instance: Instance,
@@ -34,7 +37,7 @@ export function resolveNeeds(
   });
 }
 
-/** The name of a parallel job stands for all its instances. */
+/** Returns the names of the jobs that a name refers to. The name of a parallel job stands for all its instances. */
 export function instancesOf({ groups }: Definitions, name: string): readonly string[] {
   return groups.get(name) ?? [name];
 }

@@ -3,11 +3,14 @@ import type { Definitions } from './definitions.ts';
 import { Findings } from './findings.ts';
 import type { PlannedJob } from './plan.ts';
 
-/** A command that changes the packages of a Linux system. The group is its program. */
+/** Matches a command that changes the packages of a Linux system, and captures its program. */
 const PACKAGE_COMMAND =
   /(?<![\w.-])(apt-get|apt|apk|dnf|microdnf|yum|zypper|pacman)(?: +-\S+)* +(?:add|install|remove|update|upgrade|-S\w*)\b/;
 
-/** Warns of each job that was written for an image, and would change the packages of a machine without it. */
+/**
+ * Returns a warning for each job that was written for an image, and would change the packages of the machine if it ran
+ * without that image.
+ */
 export function packageWarnings({ config, jobs: definitions }: Definitions, jobs: readonly PlannedJob[]): Problem[] {
   const warnings = new Findings(config);
   for (const job of jobs) {

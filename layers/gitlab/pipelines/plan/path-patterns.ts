@@ -2,14 +2,17 @@ import { runInNewContext } from 'node:vm';
 import { braceExpand, Minimatch } from 'minimatch';
 import { Rejection } from '../../../../src/base/errors.ts';
 
-/** With more pairs of a path and a pattern, GitLab assumes that one matches. */
+/** The number of pairs of a path and a pattern above which GitLab assumes a match without comparing them. */
 const MAX_COMPARISONS = 50_000;
 const MAX_GLOB_LENGTH = 4096;
 const MAX_ALTERNATIVES = 1000;
 const REGEXP_TIMEOUT_MS = 2000;
 const FNMATCH = { dot: true, nobrace: true, noext: true, nonegate: true, nocomment: true, platform: 'linux' } as const;
 
-/** Matches like Ruby's `File.fnmatch` with the flags PATHNAME, DOTMATCH and EXTGLOB. @throws Rejection `tooLarge` */
+/**
+ * Returns a function that matches like Ruby's `File.fnmatch` with the flags PATHNAME, DOTMATCH and EXTGLOB.
+ * @throws Rejection `tooLarge`
+ */
 export function globMatcher(glob: string): (path: string) => boolean {
   if (glob.length > MAX_GLOB_LENGTH) {
     throw new Rejection('tooLarge', `has a pattern of more than ${MAX_GLOB_LENGTH} characters`);
@@ -23,11 +26,14 @@ export function globMatcher(glob: string): (path: string) => boolean {
   }
   const patterns = alternatives
     .filter(closesItsBrackets)
-    .map((one) => new Minimatch(one.replace(/\*\*$/, '*'), FNMATCH));
+    .map((alternative) => new Minimatch(alternative.replace(/\*\*$/, '*'), FNMATCH));
   return (path) => patterns.some((pattern) => pattern.match(path));
 }
 
-/** In Ruby, other patterns match nothing. Minimatch would need seconds for many open brackets. */
+/**
+ * Returns whether a glob closes all its brackets. If it does not, it matches nothing in Ruby, and Minimatch could need
+ * seconds for it.
+ */
 function closesItsBrackets(glob: string): boolean {
   const names = glob.replaceAll(/\\./g, '_').split('/');
   return names.every((name) => name.lastIndexOf('[') <= name.lastIndexOf(']'));
@@ -39,7 +45,11 @@ export function matchesGlobs(paths: readonly string[], globs: readonly string[])
   return paths.length * costly.length > MAX_COMPARISONS || globs.some((glob) => paths.some(globMatcher(glob)));
 }
 
-/** @param source may use lookaheads, which RE2 lacks, and Ruby's anchors @throws Rejection `invalidRequest` */
+/**
+ * Returns whether a regular expression matches any of the paths.
+ * @param source the expression, which may use Ruby's anchors, and the lookaheads that RE2 lacks
+ * @throws Rejection `invalidRequest`
+ */
 export function matchesRegexp(paths: readonly string[], source: string): boolean {
   const anchors: Readonly<Record<string, string>> = { '\\A': '^', '\\z': '$', '\\Z': '$' };
   try {

@@ -20,7 +20,10 @@ export interface JobContext extends GraphContext, PolicyContext, VariableContext
 type TriggerFields = Pick<TriggerJob, 'kind' | 'target' | 'strategy' | 'forward'>;
 type Behaviour = Pick<PlannedJob, 'when' | 'startInMs' | 'allowFailure' | 'interruptible' | 'confirmation'>;
 
-/** Whether the job is in the pipeline. @throws Rejection */
+/**
+ * Decides whether the job is in the pipeline.
+ * @throws Rejection
+ */
 export async function decideJob(context: JobContext, instance: Instance): Promise<Decision> {
   const { name, keywords } = instance.definition;
   const variables = variablesForRules(context, instance);
@@ -28,7 +31,10 @@ export async function decideJob(context: JobContext, instance: Instance): Promis
   return decideByRules(context, keywords.rules, [name, 'rules'], variables);
 }
 
-/** @throws Rejection */
+/**
+ * Plans a job that is in the pipeline, except for its links to other jobs.
+ * @throws Rejection
+ */
 export async function planJob(context: JobContext, instance: Instance, inclusion: Inclusion): Promise<UnlinkedJob> {
   const { definition } = instance;
   const own = jobVariables(context, instance, inclusion.rule);
@@ -67,7 +73,7 @@ export function triggerFieldsOf(config: Config, definition: Definition): Trigger
 function behaviourOf(keywords: JobKeywords, rule: Rule): Behaviour {
   // A rule with `never` excludes its job, and a job with `never` is invalid.
   const when = (rule.when ?? keywords.when ?? 'on_success') as PlannedJob['when'];
-  // Only the `when` of the job decides the default, whatever that of the rule is.
+  // The default depends only on the job's own `when`, not on that of the rule.
   const allowFailure = rule.allow_failure ?? keywords.allow_failure ?? keywords.when === 'manual';
   return {
     when,

@@ -28,14 +28,17 @@ import { imageUsersOf, imageWarnings } from './unset-in-images.ts';
 
 interface Checked {
   readonly warnings: Problem[];
-  /** Each instance of `parallel` counts. */
+  /** The number of defined jobs, counting each instance of `parallel`. */
   readonly jobs: number;
   readonly children: TriggerJob['target'][];
 }
 
 type WorkflowContext = GraphContext & RuleContext;
 
-/** Determines the jobs that GitLab would create for an event. @throws InvalidConfig */
+/**
+ * Determines the jobs that GitLab would create for an event.
+ * @throws InvalidConfig
+ */
 export async function planPipeline(request: PlanRequest): Promise<Planned> {
   const defined = { ...(await loadDefinitions(request)), conditions: new Conditions(request) };
   const workflow = await decideWorkflow(defined, request);
@@ -51,7 +54,10 @@ export async function planPipeline(request: PlanRequest): Promise<Planned> {
   return { plan: planOf(context, workflow.rule, jobs), reason: workflow.reason, excluded, warnings };
 }
 
-/** Runs the checks that do not depend on the event, for all defined jobs. @throws InvalidConfig */
+/**
+ * Runs the checks that do not depend on the event, for all defined jobs.
+ * @throws InvalidConfig
+ */
 export async function checkPipeline(request: PlanRequest): Promise<Checked> {
   const defined = await loadDefinitions(request);
   const triggers = [...defined.jobs.values()].filter(({ kind }) => kind === 'trigger');
@@ -88,7 +94,7 @@ async function loadDefinitions(request: PlanRequest): Promise<GraphContext> {
   return context;
 }
 
-/** Includes cannot use the variables of the configuration, which is not complete yet. */
+/** Loads the configuration. Its includes cannot use the variables that it defines, because it is not complete yet. */
 function loadWithIncludes(request: PlanRequest): Promise<Config> {
   const variables = pipelineVariables(request, []);
   const visible = [...variables].filter((variable) => !variable.private && !variable.file);

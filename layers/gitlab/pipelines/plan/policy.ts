@@ -1,4 +1,4 @@
-// `only` and `except`, which also decide about jobs that have no conditions.
+// This module evaluates `only` and `except`, whose defaults also apply to jobs that have no conditions.
 import { parsePattern } from '../variables/expression.ts';
 import type { Variables } from '../../rules/job/variables.ts';
 import type { Definition } from './definitions.ts';
@@ -6,7 +6,7 @@ import { placeOf } from './findings.ts';
 import { type GlobalKeywords, isList, type Policy } from './keywords.ts';
 import { type Decision, includedWithoutRule, type RuleContext } from './rules.ts';
 
-/** What `refs` can select. */
+/** The properties of an event that `only:refs` and `except:refs` can select. */
 export interface TriggerEvent {
   readonly kind: 'branch' | 'tag' | 'merge request';
   readonly ref: string;
@@ -28,8 +28,9 @@ export function eventOf(variables: Variables): TriggerEvent {
   // The source of a child pipeline does not show whether it belongs to a merge request.
   const isMergeRequest = source === 'merge_request' || value('CI_MERGE_REQUEST_IID') || value('CI_MERGE_REQUEST_ID');
   const tag = value('CI_COMMIT_TAG');
+  const refKind = tag ? 'tag' : 'branch';
   return {
-    kind: isMergeRequest ? 'merge request' : tag ? 'tag' : 'branch',
+    kind: isMergeRequest ? 'merge request' : refKind,
     ref: tag || value('CI_COMMIT_BRANCH') || value('CI_COMMIT_REF_NAME'),
     source,
     project: value('CI_PROJECT_PATH'),
@@ -40,7 +41,7 @@ export function policyOf(keyword: readonly string[] | Policy = {}): Policy {
   return isList(keyword) ? { refs: keyword } : keyword;
 }
 
-/** A job is created if all keys of `only` match and no key of `except` does. */
+/** Decides whether a job without rules is created. It is if all keys of `only` match and no key of `except` does. */
 export async function decideByPolicy(
   context: PolicyContext,
   { name, keywords }: Definition,

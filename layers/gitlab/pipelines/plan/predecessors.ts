@@ -1,11 +1,11 @@
 import type { Plan, PlannedJob } from './plan.ts';
 
-/** All jobs that these wait for, directly or through others. */
+/** Returns all jobs that the given jobs wait for, directly or through others. */
 export function predecessorsOf(plan: Plan, jobs: Iterable<PlannedJob>): ReadonlySet<PlannedJob> {
   return predecessorSearch(plan)(jobs);
 }
 
-/** The kept jobs without their links to the others. They still run in the order of the whole pipeline. */
+/** Returns the kept jobs without their links to the others. They still run in the order of the whole pipeline. */
 export function detachJobs(plan: Plan, kept: ReadonlySet<PlannedJob>): readonly PlannedJob[] {
   const jobs = plan.jobs.filter((job) => kept.has(job));
   const names = new Set(jobs.map(({ name }) => name));
@@ -24,17 +24,17 @@ export function detachJobs(plan: Plan, kept: ReadonlySet<PlannedJob>): readonly 
       ...job,
       needs,
       dependencies: job.dependencies.filter((name) => names.has(name)),
-      // No job is left whose failure could start it.
+      // An `on_failure` job that now comes first has no job left whose failure could start it.
       when: job.when === 'on_failure' && isFirst ? 'on_success' : job.when,
     };
   });
 }
 
-/** Each search visits a job and its needs at most once. */
+/** Returns a function that finds the predecessors of jobs. Each call visits a job and its needs at most once. */
 function predecessorSearch(plan: Plan): (jobs: Iterable<PlannedJob>) => ReadonlySet<PlannedJob> {
   const named = new Map(plan.jobs.map((job) => [job.name, job]));
   const stageStarts = new Map<string, number>();
-  for (const [at, { stage }] of plan.jobs.entries()) stageStarts.getOrInsert(stage, at);
+  for (const [index, { stage }] of plan.jobs.entries()) stageStarts.getOrInsert(stage, index);
   return (jobs) => {
     const found = new Set<PlannedJob>();
     // The jobs of a plan are ordered by stage, and all before this position have been found.

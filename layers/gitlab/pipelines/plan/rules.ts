@@ -18,7 +18,7 @@ export type Decision = Inclusion | { readonly kind: 'excluded'; readonly reason:
 export interface Inclusion {
   readonly kind: 'included';
   readonly reason: string;
-  /** The rule that matched. It is empty if there are no rules. */
+  /** The rule that matched, or an empty one if there are no rules. */
   readonly rule: Rule;
   readonly path: KeyPath;
 }
@@ -31,7 +31,10 @@ const MAX_EXPLAINED_RULES = 5;
 
 const CLAUSES = ['if', 'changes', 'exists'] as const;
 
-/** The first rule that matches decides. @param path of the list of rules */
+/**
+ * Decides by the first rule that matches whether a job or pipeline is created.
+ * @param path the path of the list of rules
+ */
 export async function decideByRules(
   { config, conditions, findings }: RuleContext,
   rules: readonly Rule[],
@@ -60,7 +63,10 @@ export function includedWithoutRule(reason: string): Inclusion {
   return { kind: 'included', reason, rule: {}, path: [] };
 }
 
-/** For `include:rules`. @throws Rejection */
+/**
+ * Returns whether `include:rules` allow an include.
+ * @throws Rejection
+ */
 export async function allowsInclude(
   conditions: Conditions,
   rules: readonly Rule[],
@@ -96,7 +102,10 @@ export class Conditions {
     this.#sources = sources;
   }
 
-  /** The first clause that is false. Null: the rule matches. @throws Rejection */
+  /**
+   * Returns the first clause that is false, or null if the rule matches.
+   * @throws Rejection
+   */
   async unmetClause(rule: Rule, variables: Variables): Promise<Clause | null> {
     if (rule.if !== undefined && !this.holds(rule.if, variables)) return 'if';
     if (rule.changes && !(await this.changed(expand(fileConditionOf(rule.changes), variables)))) return 'changes';

@@ -17,7 +17,7 @@ import { unsupportedScript } from './support.ts';
 
 type ScriptFields = Omit<ScriptJob, Exclude<keyof PlannedJob, 'kind'>>;
 
-/** The fields that only a job with a script has. */
+/** Returns the fields that only a job with a script has. */
 export async function scriptFieldsOf(
   definition: Definition,
   cacheKeys: CacheKeys,
@@ -39,7 +39,7 @@ export async function scriptFieldsOf(
     ...expiryOf(keywords),
     reports: reportsOf(keywords),
     caches: await Promise.all(
-      caches.map(async (cache, at) => cacheOf(cache, await cacheKeys.keyOf(cache, at, variables))),
+      caches.map(async (cache, index) => cacheOf(cache, await cacheKeys.keyOf(cache, index, variables))),
     ),
     pipelineNeeds: needsOf(keywords.needs).flatMap(({ pipeline, job, artifacts = true, optional = false }) =>
       pipeline !== undefined && job !== undefined && artifacts ? [{ pipeline, job, optional }] : [],
@@ -50,7 +50,7 @@ export async function scriptFieldsOf(
   };
 }
 
-/** Null: it is not a job for GitLab Pages. */
+/** Returns the folder that a job for GitLab Pages publishes, or null for any other job. */
 export function publishedFolder({ name, keywords }: Definition): string | null {
   const { pages = name === 'pages', publish = 'public' } = keywords;
   if (typeof pages === 'object') return pages.publish ?? publish;

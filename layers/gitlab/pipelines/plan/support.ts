@@ -1,11 +1,11 @@
-// The keywords that depend on a GitLab server or on its runners.
+// This module reports the keywords that depend on a GitLab server or on its runners.
 import { isObject } from '../../../../src/base/checks.ts';
 import type { Problem } from '../config/problem.ts';
 import type { Definition, Definitions } from './definitions.ts';
 import { Findings } from './findings.ts';
 import { isList, needsOf } from './keywords.ts';
 
-/** A job with one of these fails. */
+/** The keywords that make a job fail, each with the advice or reason for its message. */
 const UNSUPPORTED: Readonly<Record<string, string>> = {
   secrets: 'use masked variables instead',
   identity: 'use id_tokens instead',
@@ -15,7 +15,7 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
   'needs:project': 'the artifacts of other projects are stored on a GitLab server',
 };
 
-/** A job with one of these runs. */
+/** The keywords that only cause a warning, each with what happens instead. */
 const IGNORED: Readonly<Record<string, string>> = {
   release: 'no release is created',
   pages: 'the site is kept as an artifact, but not published',
@@ -29,18 +29,19 @@ const IGNORED: Readonly<Record<string, string>> = {
   'services:kubernetes': 'jobs do not run on Kubernetes',
 };
 
-/** Why a job with a script cannot run, or null. */
+/** Returns the reason why a job with a script cannot run, or null if it can. */
 export function unsupportedScript(definition: Definition): string | null {
   const [first] = usedOf(UNSUPPORTED, definition);
   return first === undefined ? null : unsupported(...first);
 }
 
-/** Why a trigger job that has no child pipeline cannot run. */
+/** Returns the reason why a trigger job without a child pipeline cannot run. */
 export function unsupportedTrigger({ keywords }: Definition): string {
   const keyword = needsOf(keywords.needs).some(({ job }) => job === undefined) ? 'needs:pipeline' : 'trigger:project';
   return unsupported(keyword, 'pipelines of other projects need a GitLab server');
 }
 
+/** Returns a warning for each ignored or unsupported keyword of the jobs. */
 export function warningsOf({ config }: Definitions, jobs: Iterable<Definition>): Problem[] {
   const warnings = new Findings(config);
   for (const definition of jobs) {

@@ -1,4 +1,5 @@
-// Variables that GitLab or the settings of a project would set are empty here, which spoils the names of images.
+// Variables that GitLab or the settings of a project would set may be empty here, which makes the names of images
+// wrong.
 import type { Problem } from '../config/problem.ts';
 import { type GivenVariables, Variables } from '../../rules/job/variables.ts';
 import type { Definitions } from './definitions.ts';
@@ -6,20 +7,24 @@ import { Findings } from './findings.ts';
 import { type ImageKeyword, listOf } from './keywords.ts';
 import type { PlannedJob } from './plan.ts';
 
+/** A job, with the variables that expand the names of its image and services. */
 export interface ImageUser {
   /** The key of the job in the configuration. */
   readonly definition: string;
   readonly variables: Variables;
-  /** `some`: it may get more, from rules, dotenv reports or a trigger job. None of them sets those of a server. */
+  /**
+   * Whether all variables of the job are known. With `some`, it may get more from rules, dotenv reports or a trigger
+   * job, but none of those sets the variables of a server.
+   */
   readonly known: 'all' | 'some';
 }
 
 const REFERENCE = /\$\$|\$\{?([A-Za-z_]\w*)/g;
 const OF_SERVER = /^(?:CI|GITLAB)_/;
-/** Nothing at all, or nothing between two separators. */
+/** Matches the name of an image that is empty, or has nothing between two separators. */
 const HAS_EMPTY_PART = /(?:^|[/:@])(?:[-./:@_]|$)|[-._](?:[/:@]|$)/;
 
-/** By the name of the job. */
+/** Returns the variables of each job for expanding its images, by the name of the job. */
 export function imageUsersOf(jobs: readonly PlannedJob[], given: GivenVariables): ReadonlyMap<string, ImageUser> {
   const reporters = new Set(
     jobs.filter((job) => job.kind === 'script' && 'dotenv' in job.reports).map(({ name }) => name),
@@ -34,7 +39,7 @@ export function imageUsersOf(jobs: readonly PlannedJob[], given: GivenVariables)
   );
 }
 
-/** Why no image can have this name, if unset variables are the reason. */
+/** Returns an explanation if unset variables make the name of an image invalid, and otherwise null. */
 export function whyNoImage(name: string, { variables, known }: Omit<ImageUser, 'definition'>): string | null {
   const unset = unsetIn(name, variables);
   const mayBeSet = known === 'some' && !unset.some((key) => OF_SERVER.test(key));
@@ -42,7 +47,10 @@ export function whyNoImage(name: string, { variables, known }: Omit<ImageUser, '
   return unset.length > 0 && !mayBeSet && HAS_EMPTY_PART.test(expanded) ? explain(expanded, unset) : null;
 }
 
-/** Names the unset variables that make an image invalid, and those of a server in any image. */
+/**
+ * Returns warnings about unset variables that make an image invalid, and about unset variables of a server in any
+ * image.
+ */
 export function imageWarnings({ config, jobs }: Definitions, users: Iterable<ImageUser>): Problem[] {
   const warnings = new Findings(config);
   for (const user of users) {
@@ -69,7 +77,10 @@ function explain(image: string, unset: readonly string[]): string {
   return `the image is "${image}", because ${subject} not set: use --variable or --variables-file`;
 }
 
-/** Also those in the values of the variables that the text refers to. A job gets its id when it starts. */
+/**
+ * Returns the unset variables that a text refers to, directly or through other variables. `CI_JOB_ID` is left out,
+ * because a job gets its id when it starts.
+ */
 function unsetIn(text: string, variables: Variables): readonly string[] {
   const keysIn = (value: string): string[] => [...value.matchAll(REFERENCE)].flatMap(([, key]) => key ?? []);
   const keys = new Set(keysIn(text));

@@ -1,4 +1,4 @@
-// What a push or a merge request has changed, and the commits that it is compared with.
+// This module finds what a push or a merge request has changed, and the commits that it is compared with.
 import type { Values } from '../../rules/job/variables.ts';
 import { type Checkout, SHALLOW_ADVICE } from './checkout.ts';
 
@@ -15,7 +15,7 @@ export interface ChangesRequest {
   readonly warn: (message: string) => void;
 }
 
-/** The commits that scripts compare with to find what the event has changed. */
+/** Returns the variables with the commits that scripts compare with to find what the event has changed. */
 export async function baseVariables(checkout: Checkout, event: Values): Promise<Values> {
   const target = targetOf(event);
   const base = target === null ? null : await checkout.baseWith(target);
@@ -31,7 +31,8 @@ export async function baseVariables(checkout: Checkout, event: Values): Promise<
 }
 
 /**
- * The paths that `rules:changes` sees. For a branch, these are what a push would change, or else its last commit.
+ * Returns the paths that `rules:changes` sees. For a branch, these are the paths that a push would change, or else
+ * those of its last commit.
  * @returns null if every pattern matches: for tags, new branches, events other than pushes, and a missing base
  */
 export async function changesOf(checkout: Checkout, request: ChangesRequest): Promise<readonly string[] | null> {
@@ -42,7 +43,7 @@ export async function changesOf(checkout: Checkout, request: ChangesRequest): Pr
 
   const base = described[target === null ? 'CI_COMMIT_BEFORE_SHA' : 'CI_MERGE_REQUEST_DIFF_BASE_SHA'];
   if (base) {
-    // A repository with SHA-256 has longer ids.
+    // `NO_COMMIT` is not enough here, because a repository with SHA-256 has longer ids.
     if (/^0+$/.test(base)) return null;
     const changes = await checkout.differenceTo(base);
     if (changes === null) warn(await missingBase(checkout, `the commit ${base}`));
@@ -65,7 +66,7 @@ async function missingBase(checkout: Checkout, commit: string): Promise<string> 
   return (await checkout.isShallow()) ? `${problem}: ${SHALLOW_ADVICE}` : problem;
 }
 
-/** Null: the event is not a merge request. */
+/** Returns the target branch of a merge request, or null for any other event. */
 function targetOf({
   CI_PIPELINE_SOURCE: source,
   CI_MERGE_REQUEST_TARGET_BRANCH_NAME: target = '',
@@ -73,12 +74,12 @@ function targetOf({
   return source === 'merge_request_event' ? target : null;
 }
 
-/** Null: the event is not a push to a branch. */
+/** Returns the branch of a push, or null for any other event. */
 function branchOf({ CI_PIPELINE_SOURCE: source, CI_COMMIT_BRANCH: branch }: Values): string | null {
   return source === 'push' && branch ? branch : null;
 }
 
-/** The commit of the pushed branch on `origin`. Null for a new branch and for other events. */
+/** Returns the commit of the pushed branch on `origin`, or null for a new branch and for other events. */
 async function pushedCommit(checkout: Checkout, event: Values): Promise<string | null> {
   const branch = branchOf(event);
   return branch && checkout.query('rev-parse', '--quiet', '--verify', `refs/remotes/origin/${branch}`);

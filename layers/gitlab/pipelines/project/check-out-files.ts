@@ -26,13 +26,13 @@ export interface CheckOutRequest {
 
 const MODES = { file: '100644', executable: '100755' };
 
-/** The limit in the specification of Git LFS. */
+/** The size limit of a pointer file, from the specification of Git LFS. */
 const LFS_POINTER_BYTES = 1024;
 const LFS_POINTER = /^version \S+\n(?:.+\n)*?oid sha256:([\da-f]{64})\nsize (\d+)\n/;
 
 /**
- * The files as a new clone has them: only the `.gitattributes` of the tree convert them. A file whose digest is
- * remembered is written only if it must be uploaded.
+ * Checks out the files as a new clone has them: only the `.gitattributes` of the tree convert them. A file whose digest
+ * is remembered is written only if it must be uploaded.
  */
 export async function checkOutFiles(cleanup: AsyncDisposableStack, request: CheckOutRequest): Promise<Contents> {
   const { source, repository, listed, digests } = request;
@@ -45,7 +45,7 @@ export async function checkOutFiles(cleanup: AsyncDisposableStack, request: Chec
   const conversion = hash('sha256', JSON.stringify(attributes)).slice(0, 16);
   const inLfs = attributes.length === 0 ? new Set<string>() : await listLfsPaths(repository);
 
-  // These are by the path on the disk.
+  // The keys of these two maps are paths on the disk.
   const remembered = new Map<string, Digest>();
   const keysOfNew = new Map<string, string>();
   const entries: ScannedEntry[] = [];

@@ -13,7 +13,7 @@ import { Snapshot } from './snapshot.ts';
 export const CONFIG_FILE = '.gitlab-ci.yml';
 export const SHALLOW_ADVICE = 'it is shallow; run git fetch --unshallow, or check it out with fetch-depth: 0';
 
-/** The folder itself if it has the configuration, or else the root of its repository. */
+/** Returns the project folder: the given folder if it has the configuration, or else the root of its repository. */
 export async function findProject(directory: string, file = CONFIG_FILE): Promise<string> {
   const folder = await realpath(directory);
   return existsSync(join(folder, file)) ? folder : ((await askGit(folder, ['rev-parse', '--show-toplevel'])) ?? folder);
@@ -22,9 +22,9 @@ export async function findProject(directory: string, file = CONFIG_FILE): Promis
 /** What a pipeline runs on: a working copy, or one of its commits. The user's index, refs and files are only read. */
 export class Checkout implements AsyncDisposable {
   readonly folder: string;
-  /** Null: the working copy. */
+  /** The ref that the user chose, or null for the working copy. */
   readonly ref: string | null;
-  /** Null: the folder is not the root of a repository, or that has no commit. */
+  /** The id of the commit, or null if the folder is not the root of a repository or that has no commit. */
   readonly commit: string | null;
   readonly #cleanup = new AsyncDisposableStack();
   #snapshot: Promise<Snapshot | null> | undefined;
@@ -35,7 +35,11 @@ export class Checkout implements AsyncDisposable {
     this.commit = commit;
   }
 
-  /** @param given null: the working copy, or `HEAD` of a bare repository @throws UsageError for an unknown ref */
+  /**
+   * Opens a folder at a ref.
+   * @param given the ref, or null for the working copy (`HEAD` in a bare repository)
+   * @throws UsageError for an unknown ref
+   */
   static async open(folder: string, given: string | null): Promise<Checkout> {
     const isBare = await isBareRepository(folder);
     const ref = given ?? (isBare ? 'HEAD' : null);
@@ -44,12 +48,15 @@ export class Checkout implements AsyncDisposable {
     return new Checkout(folder, commit === null ? null : ref, commit);
   }
 
-  /** @param folder a working tree or a git folder @returns null if it does not have the commit */
+  /**
+   * Opens a commit. Returns null if the repository does not have it.
+   * @param folder a working tree or a git folder
+   */
   static async ofCommit(folder: string, commit: string): Promise<Checkout | null> {
     return (await commitOf(folder, commit)) === null ? null : new Checkout(folder, commit, commit);
   }
 
-  /** The files at the time of the first call. Null: git does not track the folder. */
+  /** Returns the files as they were at the first call, or null if git does not track the folder. */
   snapshot(): Promise<Snapshot | null> {
     const { folder, ref, commit } = this;
     return (this.#snapshot ??=
@@ -58,12 +65,12 @@ export class Checkout implements AsyncDisposable {
         : Snapshot.ofCommit(folder, commit));
   }
 
-  /** The files as the server would have them. */
+  /** Returns the files as the server would have them. */
   async files(): Promise<Repository> {
     return (await this.snapshot()) ?? folderRepository(this.folder);
   }
 
-  /** The files as a runner would write them, with an empty folder for each submodule. */
+  /** Returns the files as a runner would write them, with an empty folder for each submodule. */
   async contents(digests: DigestCache): Promise<Contents> {
     const snapshot = await this.snapshot();
     if (snapshot === null)
@@ -72,12 +79,12 @@ export class Checkout implements AsyncDisposable {
     return snapshot.checkOut(this.#cleanup, digests);
   }
 
-  /** Whether the files differ from those of the commit. */
+  /** Returns whether the files differ from those of the commit. */
   async hasChanges(): Promise<boolean> {
     return (await this.snapshot())?.tree !== (await this.query('rev-parse', `${this.commit}^{tree}`));
   }
 
-  /** The output of a git command. Null if it fails or prints nothing, or if there is no repository. */
+  /** Returns the output of a git command, or null if it fails or prints nothing, or if there is no repository. */
   async query(...args: readonly string[]): Promise<string | null> {
     return this.commit === null ? null : askGit(this.folder, args);
   }
@@ -94,7 +101,10 @@ export class Checkout implements AsyncDisposable {
     return (await this.query('rev-parse', '--is-shallow-repository')) === 'true';
   }
 
-  /** The merge base with a ref, or the commit of the ref if there is none. Null: git does not know the ref. */
+  /**
+   * Returns the merge base with a ref, or the commit of the ref if there is none. Returns null if git does not know the
+   * ref.
+   */
   async baseWith(ref: string): Promise<string | null> {
     const { folder, commit } = this;
     if (commit === null) return null;
@@ -104,7 +114,10 @@ export class Checkout implements AsyncDisposable {
     return other && ((await this.query('merge-base', other, commit)) ?? other);
   }
 
-  /** The paths that changed since the merge base with a ref. @throws Rejection `notFound` */
+  /**
+   * Returns the paths that changed since the merge base with a ref.
+   * @throws Rejection `notFound`
+   */
   async changesSince(ref: string): Promise<readonly string[]> {
     const base = await this.baseWith(ref);
     const snapshot = await this.snapshot();
@@ -113,19 +126,25 @@ export class Checkout implements AsyncDisposable {
     throw new Rejection('notFound', (await this.isShallow()) ? `${problem}: ${SHALLOW_ADVICE}` : problem);
   }
 
-  /** The paths that differ from a commit, which need not be an ancestor. Null: the repository lacks that commit. */
+  /**
+   * Returns the paths that differ from a commit, which need not be an ancestor. Returns null if the repository lacks
+   * that commit.
+   */
   async differenceTo(ref: string): Promise<readonly string[] | null> {
     const other = await commitOf(this.folder, ref);
     const snapshot = await this.snapshot();
     return other === null || snapshot === null ? null : snapshot.changesSince(other);
   }
 
-  /** Removes its temporary files. */
+  /** Removes the temporary files of the checkout. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.#cleanup.disposeAsync();
   }
 
-  /** A partial clone may lack files of the commit. To count their lines, git fetches all of them in one request. */
+  /**
+   * Fetches the files of the commit that a partial clone lacks. Asking git to count their lines makes it fetch all of
+   * them in one request.
+   */
   async #fetchMissingFiles(): Promise<void> {
     const empty = (await git(this.folder, ['hash-object', '-t', 'tree', '--stdin'])).toString().trim();
     await git(this.folder, ['diff-tree', '-r', '--shortstat', empty, `${this.commit}`]);
@@ -138,7 +157,7 @@ export async function isBareRepository(folder: string): Promise<boolean> {
   return (await askGit(folder, ['rev-parse', '--is-bare-repository', '--git-dir'])) === 'true\n.';
 }
 
-/** Null: the repository has no such commit, or the folder is in none. */
+/** Resolves a ref to a commit. Returns null if there is no such commit, or if the folder is not in a repository. */
 export function commitOf(folder: string, ref: string): Promise<string | null> {
   return askGit(folder, ['rev-parse', '--quiet', '--verify', '--end-of-options', `${ref}^{commit}`]);
 }

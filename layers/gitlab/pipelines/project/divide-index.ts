@@ -1,14 +1,18 @@
 import { mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** An index of about 3,000 files. A smaller one is not worth the processes that join its parts in each job. */
+/**
+ * The size of an index of about 3,000 files. A smaller index stays whole, because it is not worth the processes that
+ * join its parts in each job.
+ */
 const WHOLE_INDEX_BYTES = 256 * 1024;
 /**
- * A part ends at this byte if the next one is below the limit. In the hashes of an index, that happens once in about
- * 200 entries. The ends depend only on the bytes near them, so a new entry changes only one part.
+ * The two bytes that mark the end of a part: it ends at the byte `first` if the next one is below `secondBelow`. In the
+ * hashes of an index, that happens once in about 200 entries. The ends depend only on the bytes near them, so a new
+ * entry changes only one part.
  */
 const MARK = { first: 0xa5, secondBelow: 16 };
-/** It limits the number of parts if the paths contain the mark. */
+/** The minimum size of a part, which limits the number of parts if the paths contain the mark. */
 const PART_BYTES_MIN = 4 * 1024;
 const NAME_DIGITS = 6;
 

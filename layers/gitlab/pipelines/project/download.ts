@@ -5,14 +5,20 @@ import { readAtMost } from '../../../../node/platform/streams/byte-reader.ts';
 import { reject } from '../config/problem.ts';
 
 interface DownloadOptions {
-  /** Called before each request. @throws Rejection for an address that is not allowed */
+  /**
+   * Checks the address before each request.
+   * @throws Rejection for an address that is not allowed
+   */
   readonly check: (url: URL) => void;
-  /** For the proxy variables. */
+  /** The environment that provides the proxy variables. */
   readonly env: NodeJS.ProcessEnv;
   readonly signal: AbortSignal;
 }
 
-/** The file of a remote include. @throws Rejection */
+/**
+ * Downloads the file of a remote include.
+ * @throws Rejection
+ */
 export async function download(location: string, options: DownloadOptions): Promise<Uint8Array> {
   const timeout = AbortSignal.timeout(LIMITS.pipelineFetchMs);
   try {

@@ -5,16 +5,19 @@ import { askGit, NO_REMOTE, type Remote } from '../../../../node/client/git.ts';
 import { baseVariables, NO_COMMIT } from './changes.ts';
 import { type Checkout, isBareRepository } from './checkout.ts';
 
-/** What GitLab would know about the push or merge request, found in git or given by the user. */
+// This module derives from git, or from what the user has given, what GitLab would know about a push or merge request.
 
-/** These variables describe the event. If the user sets one, the others are derived from it. */
+/** Matches the variables that describe the event. If the user sets one, the others are derived from it. */
 export const EVENT_VARIABLE =
   /^CI_(?:COMMIT_|MERGE_REQUEST_|PIPELINE_|PROJECT_|SERVER_|DEFAULT_BRANCH$|OPEN_MERGE_REQUESTS$)/;
 
-/** `CI_PIPELINE_IID` counts the seconds since then, so that it grows and fits into 31 bits. */
+/** The time from which `CI_PIPELINE_IID` counts seconds, so that it grows and fits into 31 bits. */
 const FIRST_PIPELINE_AT = Date.UTC(2026, 0);
 
-/** GitLab's predefined variables of a pipeline. @param given those that the user has set */
+/**
+ * Returns GitLab's predefined variables of a pipeline.
+ * @param given the variables that the user has set
+ */
 export async function eventVariables(checkout: Checkout, remote: Remote | null, given: Values): Promise<Values> {
   const now = Date.now();
   const [ref, commit, user] = await Promise.all([
@@ -43,7 +46,10 @@ export async function eventVariables(checkout: Checkout, remote: Remote | null, 
   };
 }
 
-/** A project without a server is named after its folder. By convention, that of a bare repository ends in `.git`. */
+/**
+ * Returns a stand-in remote for a project without a server, named after its folder. By convention, the folder of a bare
+ * repository ends in `.git`, which is dropped.
+ */
 async function localRemote({ folder }: Checkout): Promise<Pick<Remote, 'web' | 'path'>> {
   const name = (await isBareRepository(folder)) ? basename(folder, '.git') : basename(folder);
   return { web: NO_REMOTE.web, path: `${NO_REMOTE.group}/${name}` };
@@ -80,7 +86,7 @@ async function refVariables(checkout: Checkout, given: Values): Promise<Values> 
   return { ...common, CI_COMMIT_BRANCH: name, CI_COMMIT_REF_PROTECTED: String(name === defaultBranch) };
 }
 
-/** The message of an annotated tag, without its signature. Other tags have none. */
+/** Returns the message of an annotated tag without its signature, or an empty text for any other tag. */
 async function tagMessage(checkout: Checkout, tag: string): Promise<string> {
   const object = await checkout.query('cat-file', 'tag', `refs/tags/${tag}`);
   const [, ...paragraphs] = object?.split('\n\n') ?? [];
@@ -88,7 +94,10 @@ async function tagMessage(checkout: Checkout, tag: string): Promise<string> {
   return message.trim().slice(0, LIMITS.pipelineTagMessageLength).toWellFormed();
 }
 
-/** Such as `refs/heads/main`. Checking out a tag detaches HEAD, so a detached HEAD stands for its tag if it has one. */
+/**
+ * Returns the full name of the ref, such as `refs/heads/main`. Checking out a tag detaches HEAD, so a detached HEAD
+ * stands for its tag if it has one.
+ */
 async function findFullRef(checkout: Checkout): Promise<string | null> {
   // A subfolder or a branch without commits must not count as the protected default branch.
   if (checkout.commit === null) return await askGit(checkout.folder, ['symbolic-ref', 'HEAD']);
@@ -100,7 +109,10 @@ async function findFullRef(checkout: Checkout): Promise<string | null> {
   );
 }
 
-/** The first branch that is pushed to an empty project becomes its default branch. */
+/**
+ * Determines the default branch. In a repository without refs it is the current branch, because the first branch that
+ * is pushed to an empty project becomes its default branch.
+ */
 async function findDefaultBranch({ folder }: Checkout): Promise<string> {
   const remote = await askGit(folder, ['symbolic-ref', '--short', 'refs/remotes/origin/HEAD']);
   if (remote !== null) return remote.replace('origin/', '');
@@ -198,7 +210,10 @@ function mergeRequestDetails(known: Values): Values {
   };
 }
 
-/** Schedules, triggers and pipelines that a user starts ignore the message. */
+/**
+ * Returns whether the commit message asks for no pipeline. Schedules, triggers and pipelines that a user starts ignore
+ * the message.
+ */
 export function asksToSkip({ CI_PIPELINE_SOURCE: source, CI_COMMIT_MESSAGE: message = '' }: Values): boolean {
   return (source === 'push' || source === 'merge_request_event') && /\[(?:ci[ _-]skip|skip[ _-]ci)\]/i.test(message);
 }

@@ -12,18 +12,21 @@ export interface Revision {
 
 interface Fetch {
   readonly url: string;
-  /** Names the project in messages, because its address may contain a password. */
+  /** The path of the project. Messages use it, because the URL may contain a password. */
   readonly path: string;
-  /** Empty. The repository needs it for as long as it is read. */
+  /** An empty folder, which must exist for as long as the repository is read. */
   readonly folder: string;
   readonly signal: AbortSignal;
 }
 
-/** Neither an option, a refspec nor an expression. */
+/** Matches a ref that git cannot mistake for an option, a refspec or an expression. */
 const PLAIN_REF = /^(?![-+])(?!.*(?:\.\.|@\{))[^\p{Cc} ~^:?*[\\]+$/u;
 const RELEASE = /^v?\d+\.\d+\.\d+$/;
 
-/** Fetches one commit, without the files that are too big to be included. @throws Rejection */
+/**
+ * Fetches one commit, without the files that are too big to be included.
+ * @throws Rejection
+ */
 export async function fetchProject({ url, path, folder, signal }: Fetch, revision: Revision): Promise<Repository> {
   const timeout = AbortSignal.timeout(LIMITS.pipelineFetchMs);
   const run = (...args: string[]): Promise<Buffer> => git(folder, args, { signal: AbortSignal.any([signal, timeout]) });
@@ -42,19 +45,25 @@ export async function fetchProject({ url, path, folder, signal }: Fetch, revisio
   }
 }
 
-/** A commit of a local clone. @throws Rejection */
+/**
+ * Opens a commit of a local clone.
+ * @throws Rejection
+ */
 export async function openClone(folder: string, revision: Revision): Promise<Repository> {
   const ref = await resolveRef(revision, () => git(folder, ['for-each-ref']));
   return openCommit(folder, ref, [ref, `origin/${ref}`]);
 }
 
-/** A redirect could lead to a host that is not allowed, and ssh would prompt on the terminal. */
+/**
+ * Returns the git options that disable redirects, which could lead to a host that is not allowed, and that keep ssh
+ * from prompting on the terminal.
+ */
 async function networkSettings(folder: string): Promise<readonly string[]> {
   const hasOwnSsh = 'GIT_SSH' in process.env || (await askGit(folder, ['config', 'core.sshCommand'])) !== null;
   return ['-c', 'http.followRedirects=false', ...(hasOwnSsh ? [] : ['-c', 'core.sshCommand=ssh -o BatchMode=yes'])];
 }
 
-/** Tags stand for the releases of GitLab's catalog, which git cannot list. */
+/** Resolves a revision to a ref. Tags stand for the releases of GitLab's catalog, which git cannot list. */
 async function resolveRef({ kind, name }: Revision, listRefs: () => Promise<Buffer>): Promise<string> {
   if (kind === 'ref' || !/^(?:~latest|\d+(?:\.\d+)?)$/.test(name)) {
     return PLAIN_REF.test(name) ? name : reject(`\`${name}\` is not a valid reference`);
@@ -69,9 +78,10 @@ async function resolveRef({ kind, name }: Revision, listRefs: () => Promise<Buff
 
 async function openCommit(folder: string, ref: string, candidates: readonly string[]): Promise<Repository> {
   const found = await Promise.all(
-    candidates.map((one) => askGit(folder, ['rev-parse', '--verify', `${one}^{commit}`])),
+    candidates.map((candidate) => askGit(folder, ['rev-parse', '--verify', `${candidate}^{commit}`])),
   );
-  const sha = found.find((one) => one !== null) ?? reject(`reference \`${ref}\` does not exist in ${folder}`);
+  const sha =
+    found.find((candidate) => candidate !== null) ?? reject(`reference \`${ref}\` does not exist in ${folder}`);
   const blobs = new Map<string, string>();
   for (const entry of await gitPaths(folder, ['ls-tree', '-r', '-z', sha])) {
     const [, id, path] = /^\d+ blob (\w+)\t(.+)$/s.exec(entry) ?? [];
@@ -88,7 +98,7 @@ async function openCommit(folder: string, ref: string, candidates: readonly stri
 }
 
 async function readBlob(folder: string, id: string, path: string): Promise<Uint8Array> {
-  // Otherwise git would now fetch a file that the filter left out.
+  // All protocols are forbidden, because git would otherwise now fetch a file that the filter left out.
   const size = await askGit(folder, ['-c', 'protocol.allow=never', 'cat-file', '-s', id]);
   if (size === null || Number(size) > LIMITS.pipelineFileBytes) {
     reject(`file \`${path}\` was not fetched or has more than ${LIMITS.pipelineFileBytes} bytes (pipelineFileBytes)`);

@@ -9,21 +9,25 @@ import { type PackedHistory, packHistory } from './packs/pack-history.ts';
 import { borrowObjects, type Contents, emptyRepository, scanWritten } from './scratch.ts';
 
 export interface HistoryRequest {
-  /** The number of commits. 0: all commits, with all branches and tags. */
+  /** The number of commits. 0 stands for all commits, with all branches and tags. */
   readonly depth: number;
   /** The refs that point to the commit, such as `refs/remotes/origin/main`. */
   readonly refs: readonly string[];
-  /** For a submodule: the path from its git folder to its files. */
+  /** The path from the git folder of a submodule to its files. The project itself has none. */
   readonly workTree?: string;
   readonly catalog: Pick<PackCatalog, 'list' | 'readIndex'>;
-  /** Selects the packs in the catalog. It is equal for all clones of a repository that are fetched to this depth. */
+  /** The key of the packs in the catalog. It is equal for all clones of a repository that are fetched to this depth. */
   readonly key: string;
   /** Whether jobs can get the index in parts. Default: false. */
   readonly canJoinIndex?: boolean;
 }
 
+/** The contents of a `.git` folder for jobs. */
 export interface History extends Contents {
-  /** Null: the entries have all objects, and no later pipeline will use their pack. */
+  /**
+   * The packs to reuse and to record, or null if the entries have all objects and no later pipeline will use their
+   * pack.
+   */
   readonly packs: PackedHistory | null;
 }
 
@@ -35,7 +39,10 @@ interface Fetched extends Pick<History, 'packs' | 'warnings'> {
 /** Up to this size, a repository is uploaded as one pack for each commit. */
 const SMALL_REPOSITORY_BYTES = 512 * 1024;
 
-/** A runner does not fetch submodules with their parent. It initializes all of them before it updates some. */
+/**
+ * The git settings of a runner, which does not fetch submodules with their parent, and initializes all of them before
+ * it updates some.
+ */
 const SETTINGS = '[fetch]\n\trecurseSubmodules = false\n[submodule]\n\tactive = .\n';
 const FETCH = [
   ...[
@@ -45,7 +52,7 @@ const FETCH = [
     'core.hooksPath=/dev/null',
     'core.fsync=none',
     'protocol.file.allow=always',
-    // Earlier versions fetch only commits that a ref points to.
+    // Earlier versions of the protocol fetch only commits that a ref points to.
     'protocol.version=2',
   ].flatMap((setting) => ['-c', setting]),
   'fetch',
@@ -56,12 +63,15 @@ const FETCH = [
   // With one thread, the same commits give the same pack, which the cluster then already has.
   '--upload-pack=git -c pack.threads=1 -c uploadpack.allowFilter=true upload-pack',
 ];
-/** Git fetches the tags of a commit only if it stores the commit in a ref. */
+/**
+ * The ref that holds the commit during the fetch. Git fetches the tags of a commit only if it stores the commit in a
+ * ref.
+ */
 const TEMPORARY_REF = 'refs/quorate/head';
 
 /**
- * The contents of `.git` after a runner has fetched the commit. They have none of the user's settings, which may
- * contain credentials. The entries lack the packs that are reused.
+ * Builds the contents that `.git` has after a runner has fetched the commit. They have none of the user's settings,
+ * which may contain credentials. The entries lack the packs that are reused.
  */
 export async function historyOf(
   cleanup: AsyncDisposableStack,
@@ -128,7 +138,10 @@ async function fetchAvailable(
   }
 }
 
-/** Objects that it borrows from another repository are not counted, so they may be many. */
+/**
+ * Returns whether a repository is large. One that borrows objects from another counts as large, because git does not
+ * count those.
+ */
 async function hasManyObjects(checkout: Checkout): Promise<boolean> {
   const counted = (await checkout.query('count-objects', '-v')) ?? '';
   const kibibytes = counted.matchAll(/^size(?:-pack)?: (\d+)/gm).reduce((sum, [, size]) => sum + Number(size), 0);
@@ -136,36 +149,38 @@ async function hasManyObjects(checkout: Checkout): Promise<boolean> {
 }
 
 /**
- * Gives the copy the refs, tags and shallow commits that a fetch would, but lets it borrow the objects. Git decides all
- * that as in a plain fetch, and a filter spares it the trees and files.
+ * Gives the copy the refs, tags and shallow commits that a fetch would, but lets it borrow the objects. Git chooses
+ * them as in a plain fetch, while a filter keeps it from transferring trees and files.
  */
 async function fetchRefs(copy: string, source: string, wanted: readonly string[]): Promise<void> {
   const config = join(copy, '.git/config');
   const packs = join(copy, '.git/objects/pack');
   const settings = await readFile(config);
-  // A filter needs a remote with a name. Git must not fetch missing objects from it on demand: from a shallow source, each
-  // such fetch starts another one without end. Only those fetches use the program of the remote.
+  // A filter needs a named remote. Git must not fetch missing objects from it on demand, because with a shallow source
+  // each such fetch starts another one without end. Only those fetches use the remote's `uploadpack` program, so
+  // `false` disables them.
   const remote = ['-c', `remote.source.url=${source}`, '-c', 'remote.source.uploadpack=false'];
   const [objects] = await Promise.all([
     git(source, ['rev-parse', '--git-path', 'objects']),
     git(copy, [...remote, ...FETCH, '--filter=tree:0', 'source', ...wanted]),
   ]);
-  // The filter has made the copy a partial clone.
+  // The filter has made the copy a partial clone, which restoring the settings and removing the packs undoes.
   await writeFile(config, settings);
   await rm(packs, { recursive: true });
   await mkdir(packs);
   await borrowObjects(join(copy, '.git/objects'), resolve(source, objects.toString().replace(/\n$/, '')));
 }
 
-/** The refspec for the branches of the server. Without a server, the local ones stand for them. */
+/** Returns the refspec for the branches of the server. Without a server, the local branches stand for them. */
 async function branchesOf(checkout: Checkout): Promise<string> {
   const hasOrigin = (await checkout.query('for-each-ref', '--count=1', 'refs/remotes/origin')) !== null;
   return `+refs/${hasOrigin ? 'remotes/origin' : 'heads'}/*:refs/remotes/origin/*`;
 }
 
-/** An annotated tag of the commit stays as it is. A variable may name a ref that git refuses, which is left out. */
+/** Points a ref at the commit. An annotated tag of the commit stays as it is. */
 async function pointAt(copy: string, ref: string, commit: string): Promise<void> {
   const isTag = ref.startsWith('refs/tags/');
   if (isTag && (await askGit(copy, ['rev-parse', '--verify', `${ref}^{commit}`])) === commit) return;
+  // A variable may name a ref that git refuses. Such a ref is left out.
   await plainGit(copy, ['update-ref', ref, commit]).catch(() => undefined);
 }

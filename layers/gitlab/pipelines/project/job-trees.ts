@@ -26,14 +26,19 @@ import type { PackedHistory } from './packs/pack-history.ts';
 import { type Contents, temporaryFolder } from './scratch.ts';
 import type { Gitlink } from './snapshot.ts';
 
-/** `files` lacks the git packs that the cluster has from earlier pipelines. */
+/**
+ * The trees that the jobs of a pipeline get. `files` lacks the git packs that the cluster has from earlier pipelines.
+ */
 export interface JobTrees extends Checkouts, Pick<FolderTree, 'files' | 'directories'> {
   /** The files of the project and of all submodules, without the history. */
   readonly content: readonly TreeEntry[];
   readonly warnings: readonly string[];
-  /** What the catalog should list once the trees are stored, by the key of each list. */
+  /** The packs that the catalog should list once the trees are stored, by the key of each list. */
   readonly packs: ReadonlyMap<string, readonly StoredPack[]>;
-  /** Creates those of the files that do not exist yet. @param files the `source` of each */
+  /**
+   * Creates those of the files that do not exist yet.
+   * @param files the `source` of each file
+   */
   write(files: readonly string[]): Promise<void>;
 }
 
@@ -48,12 +53,12 @@ export interface TreesRequest {
 
 type Source = Pick<Project, 'checkout' | 'event' | 'privateFiles' | 'env'>;
 
-/** Paths are relative to the project. */
+/** A submodule at any level of nesting. Its paths are relative to the project. */
 type Submodule = {
   readonly path: string;
-  /** The path of the submodule of the project that contains it, or its own path. */
+  /** The path of the top-level submodule that contains this one, or its own path if it is not nested. */
   readonly outermost: string;
-  /** It or one that contains it has `update = none`, so a runner leaves its folder empty. */
+  /** Whether this submodule or one that contains it has `update = none`, so that a runner leaves its folder empty. */
   readonly isSkipped: boolean;
 } & (
   | { readonly checkout: Checkout; readonly gitFolder: string }
@@ -72,14 +77,15 @@ export async function buildJobTrees(
   request: TreesRequest,
 ): Promise<JobTrees> {
   const found = await findSubmodules(cleanup, source.checkout);
-  const available = found.filter((one) => one.checkout !== null);
+  const available = found.filter((submodule) => submodule.checkout !== null);
   const submodules = found.filter(({ isSkipped }) => !isSkipped).map(toSubmoduleInfo);
   const { env, checkout } = source;
   const digests = await DigestCache.open({ env, use: 'pipeline', folder: checkout.folder, now: Date.now() });
   const parts = new Parts(cleanup, source, digests, request);
   const own = await parts.filesOfProject();
   const inner = new Map<string, readonly TreeEntry[]>();
-  for (const one of available) if (!one.isSkipped) inner.set(one.path, await parts.filesOfSubmodule(one));
+  for (const submodule of available)
+    if (!submodule.isSkipped) inner.set(submodule.path, await parts.filesOfSubmodule(submodule));
   await digests.save();
   const digestOf = await digester('sha256');
   const variants: CheckoutVariant[] = [];
@@ -107,7 +113,10 @@ function toSubmoduleInfo(submodule: Submodule): SubmoduleInfo {
   return { path, outermost, problem: submodule.checkout === null ? submodule.problem : null };
 }
 
-/** Each strategy is included, because dotenv reports and generated pipelines may set it later. */
+/**
+ * Returns the distinct combinations of depths and submodules that the jobs request. Every submodule strategy is
+ * included, because dotenv reports and generated pipelines may set it later.
+ */
 function requestedVariants(
   jobs: readonly Lookup[],
   all: readonly SubmoduleInfo[],
@@ -124,7 +133,7 @@ function requestedVariants(
   return [...new Map(requests.map((request) => [JSON.stringify(request), request])).values()];
 }
 
-/** The refs that GitLab lets a runner fetch for an event. */
+/** Returns the refs that GitLab lets a runner fetch for an event. */
 function fetchedRefs(
   { CI_PIPELINE_ID: id, CI_COMMIT_TAG: tag, CI_COMMIT_BRANCH: branch, ...event }: Values,
   depth: number,
@@ -174,14 +183,19 @@ class Parts {
     return this.#hash(path, { ...contents, entries: [...contents.entries, describeAt(link, '.git')] });
   }
 
-  /** It has all submodules, so that `git submodule update` in a script needs no server. */
+  /**
+   * Returns the entries of `.git`. They include all submodules, so that `git submodule update` in a script needs no
+   * server.
+   */
   async history({ depth, submoduleDepth }: Depths, submodules: readonly Available[]): Promise<readonly TreeEntry[]> {
     const { checkout, event } = this.#source;
     const { canJoinIndex } = this.#request;
     const all = [await this.#gitFolder('.git', checkout, { depth, refs: fetchedRefs(event, depth), canJoinIndex })];
-    for (const one of submodules) {
-      const workTree = posix.relative(`/${one.gitFolder}`, `/${one.path}`);
-      all.push(await this.#gitFolder(one.gitFolder, one.checkout, { depth: submoduleDepth, refs: [], workTree }));
+    for (const submodule of submodules) {
+      const workTree = posix.relative(`/${submodule.gitFolder}`, `/${submodule.path}`);
+      all.push(
+        await this.#gitFolder(submodule.gitFolder, submodule.checkout, { depth: submoduleDepth, refs: [], workTree }),
+      );
     }
     return all.flat();
   }
@@ -221,10 +235,13 @@ class Parts {
   }
 }
 
-/** @param folder the path of the written packs among the entries */
+/**
+ * Returns the packs for the catalog's list, with those that this pipeline uses first.
+ * @param folder the path of the written packs among the entries
+ */
 function packsToList(packs: PackedHistory, entries: readonly TreeEntry[], folder: string): readonly StoredPack[] {
   const digestAt = (path: string): StoredPack['pack'] => {
-    const entry = entries.find((one) => one.path === path);
+    const entry = entries.find((candidate) => candidate.path === path);
     assert(entry?.kind === 'file', 'a written pack has both its files');
     return { ...entry.digest, function: 'sha256' };
   };
@@ -249,7 +266,7 @@ function entriesOfPack({ name, pack, index }: StoredPack, folder: string): reado
   return [file(`${folder}/pack-${name}.pack`, pack), file(`${folder}/pack-${name}.idx`, index)];
 }
 
-/** All submodules of a project, each before those that it contains. Nothing is fetched from their servers. */
+/** Returns all submodules of a project, each before those that it contains. Nothing is fetched from their servers. */
 function findSubmodules(cleanup: AsyncDisposableStack, checkout: Checkout): Promise<readonly Submodule[]> {
   return findSubmodulesIn(cleanup, { checkout, path: '', outermost: '', isSkipped: false, gitFolder: '.git' });
 }
@@ -280,7 +297,10 @@ async function findSubmodulesIn(cleanup: AsyncDisposableStack, parent: Available
   return found;
 }
 
-/** Like git, it ignores a name that would lead out of `.git/modules`. */
+/**
+ * Returns the name of the submodule at a path, or null. Like git, it ignores a name that would lead out of
+ * `.git/modules`.
+ */
 function submoduleName(settings: ReadonlyMap<string, string>, path: string): string | null {
   for (const [key, value] of settings) {
     const [, name] = /^submodule\.(.+)\.path$/.exec(key) ?? [];
@@ -289,14 +309,17 @@ function submoduleName(settings: ReadonlyMap<string, string>, path: string): str
   return null;
 }
 
-/** Its working copy if the parent is one, or else its commit. Git keeps that also after `git submodule deinit`. */
+/**
+ * Opens the working copy of a submodule if its parent is a working copy, or else its commit, which git keeps even after
+ * `git submodule deinit`. Returns null if neither is available.
+ */
 async function openSubmodule(parent: Checkout, name: string, { path, commit }: Gitlink): Promise<Checkout | null> {
   const folder = join(parent.folder, path);
   const isCheckedOut = existsSync(join(folder, '.git'));
   if (isCheckedOut && parent.ref === null) return Checkout.open(folder, null);
   // A linked working tree has its own submodules, and can also use those of the main one.
   const gitFolders = (await parent.query('rev-parse', '--git-dir', '--git-common-dir'))?.split('\n') ?? [];
-  const kept = gitFolders.map((one) => resolve(parent.folder, one, 'modules', name));
+  const kept = gitFolders.map((gitFolder) => resolve(parent.folder, gitFolder, 'modules', name));
   for (const repository of isCheckedOut ? [folder, ...kept] : kept) {
     const checkout = await Checkout.ofCommit(repository, commit);
     if (checkout !== null) return checkout;

@@ -30,13 +30,13 @@ export interface ProjectSettings extends SourceSettings {
   readonly storedVariables?: readonly ProjectVariable[];
   /** The folder with the configuration, or any folder of a repository whose root has it. */
   readonly directory: string;
-  /** The configuration, relative to the project. Absent: `.gitlab-ci.yml`. */
+  /** The configuration file, relative to the project. The default is `.gitlab-ci.yml`. */
   readonly file?: string | undefined;
-  /** A branch, tag or commit. Absent: the working copy. */
+  /** A branch, tag or commit. The default is the working copy. */
   readonly ref?: string | undefined;
   /** The target branch, if the event is a merge request. */
   readonly mergeRequest?: string | undefined;
-  /** The changed paths for `rules:changes`. Absent: from git. */
+  /** The changed paths for `rules:changes`. By default they come from git. */
   readonly changed?: readonly string[] | undefined;
   /** The variables of this pipeline. They may also describe the event, as `CI_COMMIT_TAG` does. */
   readonly variables?: readonly Variable[];
@@ -51,7 +51,7 @@ export interface ProjectSettings extends SourceSettings {
 export interface Project extends AsyncDisposable {
   readonly checkout: Checkout;
   readonly event: Values;
-  /** The message of the commit asks for no pipeline. */
+  /** Whether the message of the commit asks for no pipeline. */
   readonly isSkipped: boolean;
   readonly request: PlanRequest;
   /** The variables of the project: from its settings and from files, and those that stand for secrets of the cluster. */
@@ -62,11 +62,12 @@ export interface Project extends AsyncDisposable {
   readonly privateFiles: readonly string[];
   /** The environment of the command. */
   readonly env: NodeJS.ProcessEnv;
-  /** The warnings about the event since the last call. Some arise only when a rule asks what has changed. */
+  /** Returns the warnings about the event since the last call. Some arise only when a rule asks what has changed. */
   takeWarnings(): readonly string[];
 }
 
 /**
+ * Opens the checkout of a project, and determines its event and variables.
  * @param env provides TMPDIR, the user's cache folder, the event of a workflow, and the proxy variables for includes
  * @throws UsageError
  */
@@ -82,17 +83,17 @@ export async function openProject(settings: ProjectSettings, env: NodeJS.Process
   const ofUser = givenEvent([...read, ...given], settings);
   const described = { CI_CONFIG_PATH: path, ...(await workflowVariables(checkout, env, ofUser, warn)), ...ofUser };
   const event = await eventVariables(checkout, remote, described);
-  // Uncommitted changes would get another message.
+  // The message of the last commit does not apply to uncommitted changes, which would get a message of their own.
   const isSkipped = asksToSkip(event) && ('CI_COMMIT_MESSAGE' in described || !(await checkout.hasChanges()));
-  const withheld = read.filter((one) => one.protected && event['CI_COMMIT_REF_PROTECTED'] !== 'true');
-  const files = read.filter((one) => !withheld.includes(one) && !describesEvent(one));
+  const withheld = read.filter((variable) => variable.protected && event['CI_COMMIT_REF_PROTECTED'] !== 'true');
+  const files = read.filter((variable) => !withheld.includes(variable) && !describesEvent(variable));
   const secrets = (settings.secrets ?? []).map(variableOfSecret);
-  const changed = settings.changed?.map((one) => posix.normalize(one));
+  const changed = settings.changed?.map((changedPath) => posix.normalize(changedPath));
   let changes: Promise<readonly string[] | null> | undefined;
   const variables: GivenVariables = {
     predefined: Object.entries(event).map(([key, value]) => ({ key, value, raw: true })),
     project: [...files, ...secrets],
-    pipeline: given.filter((one) => !describesEvent(one)),
+    pipeline: given.filter((variable) => !describesEvent(variable)),
   };
   const request: PlanRequest = {
     root: { kind: 'file', path },
@@ -106,7 +107,7 @@ export async function openProject(settings: ProjectSettings, env: NodeJS.Process
         ? (changes ??= changesOf(checkout, { event, described, paths: changed, warn }))
         : (changed ?? checkout.changesSince(ref)),
   };
-  const hasPrivate = ofFiles.some((one) => one.private || withheld.includes(one));
+  const hasPrivate = ofFiles.some((variable) => variable.private || withheld.includes(variable));
   const owned = cleanup.move();
   return {
     checkout,
@@ -130,7 +131,7 @@ export function otherSourcesOf(
   return openOtherSources({ allowed, server: remote?.server ?? null, folders }, env);
 }
 
-/** @returns also the path of the configuration in the checkout, and the files that it can include */
+/** Returns the checkout, the path of the configuration in it, and the files that the configuration can include. */
 async function openCheckout(
   cleanup: AsyncDisposableStack,
   { directory, file = CONFIG_FILE, ref }: ProjectSettings,

@@ -9,19 +9,22 @@ import { download } from './download.ts';
 import { fetchProject, openClone, type Revision } from './git-project.ts';
 
 export interface OtherSourcesOptions {
-  /** The hosts of `--allow-include`. One without a port stands for all its ports. */
+  /** The hosts of `--allow-include`. A host without a port stands for all its ports. */
   readonly allowed: readonly string[];
-  /** What precedes the path of a project in its address for git, as `git@host:` or `https://host/`. */
+  /** The text that precedes the path of a project in its git address, such as `git@host:` or `https://host/`. */
   readonly server: string | null;
-  /** From `--include-project`: clones or plain folders, by the path of the project that they stand for. */
+  /** The clones or plain folders of `--include-project`, by the path of the project that they stand for. */
   readonly folders: Readonly<Record<string, string>>;
 }
 
 const TEMPLATES = { project: 'gitlab-org/gitlab', folder: 'lib/gitlab/ci/templates' };
-/** No part of it can be an option or lead to a parent folder. */
+/** Matches a path of which no part can be an option or lead to a parent folder. */
 const PLAIN_PATH = /^\.?\w[\w.+-]*(?:\/\.?\w[\w.+-]*)*$/;
 
-/** Each source is fetched once. @param env provides TMPDIR and the proxy variables */
+/**
+ * Opens the sources of includes from outside the project. Each source is fetched once.
+ * @param env provides TMPDIR and the proxy variables
+ */
 export function openOtherSources(options: OtherSourcesOptions, env: NodeJS.ProcessEnv): OtherSources & AsyncDisposable {
   return new Sources(env, options);
 }
@@ -111,8 +114,8 @@ class Sources implements OtherSources, AsyncDisposable {
   }
 
   #allows({ host, hostname }: URL): boolean {
-    const allowed = this.#options.allowed.map((one) => one.toLowerCase());
-    return [host, hostname].some((one) => allowed.includes(one.toLowerCase()));
+    const allowed = this.#options.allowed.map((name) => name.toLowerCase());
+    return [host, hostname].some((name) => allowed.includes(name.toLowerCase()));
   }
 }
 

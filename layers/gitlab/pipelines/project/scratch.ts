@@ -8,9 +8,9 @@ import { plainGit } from '../../../../node/client/git.ts';
 export interface Contents {
   readonly entries: readonly ScannedEntry[];
   readonly warnings: readonly string[];
-  /** A file whose digest it knows may not exist until `write` is called for it. */
+  /** The digests that are already known. A file with a known digest may not exist until `write` is called for it. */
   readonly known?: KnownDigests;
-  /** @param files paths on the disk. Those of other contents are ignored */
+  /** Creates the files at these paths on the disk. Paths that belong to other contents are ignored. */
   readonly write?: (files: readonly string[]) => Promise<void>;
 }
 
@@ -18,7 +18,10 @@ export async function temporaryFolder(cleanup: AsyncDisposableStack): Promise<st
   return cleanup.use(await mkdtempDisposable(join(tmpdir(), 'quorate-pipeline-'))).path;
 }
 
-/** @param id any object that it will have, which shows the hash function @returns its working tree */
+/**
+ * Creates a temporary repository, and returns its working tree.
+ * @param id the id of any object that it will have, whose length shows the hash function
+ */
 export async function emptyRepository(cleanup: AsyncDisposableStack, id: string): Promise<string> {
   const folder = await temporaryFolder(cleanup);
   await plainGit(folder, ['init', '--quiet', '--template=', `--object-format=${id.length > 40 ? 'sha256' : 'sha1'}`]);
@@ -31,7 +34,10 @@ export async function borrowObjects(objects: string, lender: string): Promise<vo
   await writeFile(join(objects, 'info/alternates'), `${lender}\n`);
 }
 
-/** The entries of a folder that git has written. Their modes do not depend on the umask. */
+/**
+ * Returns the entries of a folder that git has written. Their modes are dropped, so that they do not depend on the
+ * umask.
+ */
 export function scanWritten(folder: string): Promise<ScannedEntry[]> {
   return Array.fromAsync(scanFolder(folder), (entry) => (entry.kind === 'file' ? { ...entry, mode: null } : entry));
 }

@@ -21,7 +21,9 @@ interface Location {
   readonly objects: string;
 }
 
-/** With these, `git add` runs no hook, writes nothing next to the user's index, and refuses no line endings. */
+/**
+ * The options with which `git add` runs no hook, writes nothing next to the user's index, and refuses no line endings.
+ */
 const ADD_SETTINGS = [
   'core.hooksPath=/dev/null',
   'core.fsmonitor=',
@@ -31,7 +33,7 @@ const ADD_SETTINGS = [
   'core.fsync=none',
 ].flatMap((setting) => ['-c', setting]);
 
-/** How git fails outside of a repository, and how its start fails if it is not installed. */
+/** Matches the errors of git outside of a repository, and of starting git if it is not installed. */
 const NO_REPOSITORY = /not a git repository|spawn git ENOENT/;
 
 const LISTED_ENTRY = /(\d+) (\w+) (\w+)\t([^\0]+)\0/g;
@@ -61,7 +63,8 @@ export class Snapshot implements Repository {
     const query = ['--is-inside-work-tree', '--show-prefix', '--git-path', 'index', '--git-path', 'objects'];
     const [isInside, prefix = '', ownIndex = '', ownObjects = ''] = await revParse(folder, ...query).catch(
       (error: unknown) => {
-        // As a plain folder, any branch would count as the default one, and get its protected variables.
+        // An unreadable repository must not count as a plain folder. Any branch would then count as the default one,
+        // and get its protected variables.
         if (existsSync(join(folder, '.git')) || !NO_REPOSITORY.test(errorMessage(error))) throw error;
         return [];
       },
@@ -88,7 +91,7 @@ export class Snapshot implements Repository {
     return blobs.map(({ path }) => path).toSorted();
   }
 
-  /** Follows symbolic links within the tree. */
+  /** Reads a file, following symbolic links within the tree. Returns null if there is no such file. */
   async read(path: string): Promise<Uint8Array | null> {
     if (/^\.\.?\/|\n/.test(path)) return null;
     const output = await this.#git(['cat-file', '--batch', '--follow-symlinks'], `${this.tree}:${path}\n`);
@@ -100,7 +103,7 @@ export class Snapshot implements Repository {
     return (await this.#list()).filter(({ type }) => type === 'commit').map(({ path, id }) => ({ path, commit: id }));
   }
 
-  /** The values of a file in the format of git's settings, by their full keys. */
+  /** Returns the values of a file in git's configuration format, by their full keys. */
   async settingsIn(path: string): Promise<ReadonlyMap<string, string>> {
     if ((await this.read(path)) === null) return new Map();
     const output = await this.#git(['config', '--null', '--list', '--no-includes', `--blob=${this.tree}:${path}`]);
@@ -113,7 +116,7 @@ export class Snapshot implements Repository {
     return (await this.#git([...diff, commit, this.tree])).toString().split('\0').slice(0, -1);
   }
 
-  /** The files as a new clone has them. */
+  /** Returns the files as a new clone has them. */
   async checkOut(cleanup: AsyncDisposableStack, digests: DigestCache): Promise<Contents> {
     const [repository, listed] = await Promise.all([emptyRepository(cleanup, this.tree), this.#list()]);
     await borrowObjects(join(repository, '.git/objects'), this.#location.objects);
@@ -142,7 +145,10 @@ async function revParse(folder: string, ...args: readonly string[]): Promise<rea
   return (await git(folder, ['rev-parse', ...args])).toString().split('\n');
 }
 
-/** The copy must not be newer: git reads a file again if it may have changed in the second of the index. */
+/**
+ * Copies an index with its modification time, rounded down. The copy must not be newer, because git reads a file again
+ * only if it may have changed in the second in which the index was written, or if its metadata differs.
+ */
 async function copyIndex(from: string, to: string): Promise<void> {
   if (!existsSync(from)) return;
   const seconds = Math.floor((await stat(from)).mtimeMs / 1000);

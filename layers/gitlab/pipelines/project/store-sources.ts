@@ -9,7 +9,7 @@ import {
 } from '../../../../node/client/upload-folder.ts';
 import type { JobTrees } from './job-trees.ts';
 
-/** Asking for this many blobs at once costs less than a request for each level of folders. */
+/** The number of blobs up to which asking for all at once costs less than a request for each level of folders. */
 const FEW_BLOBS = 1000;
 
 /**

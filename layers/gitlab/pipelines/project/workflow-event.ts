@@ -1,5 +1,5 @@
-// Translates the event of a workflow of GitHub, Gitea or Forgejo to GitLab's variables. All three describe it in the
-// variables `GITHUB_*` and in a file with the payload of its webhook.
+// This module translates the event of a workflow of GitHub, Gitea or Forgejo to GitLab's variables. All three describe
+// the event in the variables `GITHUB_*` and in a file with the payload of its webhook.
 import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { z } from 'zod';
@@ -12,7 +12,7 @@ import { type Checkout, commitOf } from './checkout.ts';
 const side = z.object({
   ref: z.string(),
   sha: z.string(),
-  /** Null: the fork was deleted. */
+  /** The repository, or null if the fork was deleted. */
   repo: z.object({ full_name: z.string(), html_url: z.string() }).nullish(),
 });
 
@@ -44,7 +44,10 @@ const SOURCES: ReadonlyMap<string | undefined, string> = new Map([
   ['workflow_dispatch', 'web'],
 ]);
 
-/** A user who gives one of these another value than the workflow does has chosen another event. */
+/**
+ * The variables that identify the event. A user who sets one to a value that differs from the workflow's has chosen
+ * another event.
+ */
 const DECIDING_VARIABLES = [
   'CI_PIPELINE_SOURCE',
   'CI_COMMIT_REF_NAME',
@@ -65,9 +68,9 @@ const DESCRIPTION_LENGTH = 2700;
 type Relation = 'eventCommit' | 'sameRepository' | 'unrelated';
 
 /**
- * The variables for the event of the workflow in which the command runs.
+ * Returns the variables for the event of the workflow in which the command runs. There are none outside of a workflow,
+ * or if the project is unrelated to it.
  * @param given the variables that the user has set
- * @returns none outside of a workflow, and for a project that is unrelated to it
  */
 export async function workflowVariables(
   checkout: Checkout,
@@ -115,7 +118,10 @@ async function readPayload(file: string): Promise<Payload> {
   throw new Error(`it has an unexpected value at "${parsed.error.issues[0]?.path.join('.')}"`);
 }
 
-/** The project may also be a subfolder of the repository, which has no commit of its own. */
+/**
+ * Determines how the project relates to the event. The project may also be a subfolder of the repository, which has no
+ * commit of its own.
+ */
 async function relationOf({ folder, commit }: Checkout, env: NodeJS.ProcessEnv, event: Payload): Promise<Relation> {
   const { GITHUB_SHA: sha = '', GITHUB_WORKSPACE: workspace, GITHUB_REPOSITORY: repository } = env;
   const head = commit ?? (await commitOf(folder, 'HEAD'));
@@ -135,7 +141,7 @@ async function relationOf({ folder, commit }: Checkout, env: NodeJS.ProcessEnv, 
     : 'unrelated';
 }
 
-/** @returns none if the event is about neither a branch nor a tag */
+/** Returns the variables for the branch or tag of the event, or none if the event is about neither. */
 function refVariables({ GITHUB_EVENT_NAME: name, GITHUB_REF: ref = '' }: NodeJS.ProcessEnv, event: Payload): Values {
   // For a schedule, some versions of Gitea give the name of the branch without `refs/heads/`.
   const [, kind, short] = /^(?:refs\/(heads|tags)\/|(?!refs\/))(.+)$/.exec(ref) ?? [];
@@ -173,7 +179,10 @@ async function mergeRequestVariables(checkout: Checkout, request: PullRequest): 
   };
 }
 
-/** GitHub checks out the result of the merge by default. Gitea and Forgejo check out the source branch. */
+/**
+ * Returns the variables with the commits that a merge request compares. By default, GitHub checks out the result of the
+ * merge, while Gitea and Forgejo check out the source branch.
+ */
 async function comparedCommits(checkout: Checkout, { head, base }: PullRequest): Promise<Values> {
   const [target, source] = await parentsOf(checkout);
   if (target === undefined || source !== head.sha)
@@ -186,7 +195,10 @@ async function comparedCommits(checkout: Checkout, { head, base }: PullRequest):
   };
 }
 
-/** Reads the commit itself, because other commands of git hide the parents that a shallow repository lacks. */
+/**
+ * Returns the parents of the commit. They are read from the commit object, because other git commands hide the parents
+ * that a shallow repository lacks.
+ */
 async function parentsOf(checkout: Checkout): Promise<readonly string[]> {
   const [header = ''] = (await checkout.query('cat-file', 'commit', `${checkout.commit}`))?.split('\n\n') ?? [];
   return header.match(/(?<=^parent )\w+$/gm) ?? [];

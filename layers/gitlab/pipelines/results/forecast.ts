@@ -13,15 +13,15 @@ interface Forecast {
   readonly played: readonly string[];
   /** The names of the trigger jobs above the pipeline. */
   readonly above: readonly string[];
-  /** Collects those of the children. */
+  /** The list that collects the warnings of child pipelines. */
   readonly warnings: Problem[];
 }
 
 type Child = Pick<PipelineJobView, 'child' | 'error'>;
 
 /**
- * Predicts what would happen if every script succeeded. It needs no cluster.
- * @returns a null pipeline if the event creates none, and the warnings about its children
+ * Predicts what would happen if every script succeeded, without contacting a cluster.
+ * @returns the pipeline, or null if the event creates none, and the warnings about its child pipelines
  */
 export async function forecastRun(
   request: PlanRequest,
@@ -64,7 +64,9 @@ function endOf(job: PlannedJob, { child, error }: Child): Outcome {
   return { status: error === undefined ? 'success' : 'failed', optional: job.allowFailure === true };
 }
 
-/** A job whose image is empty runs without one. */
+/**
+ * Returns the error that would keep a job from starting, if any. An empty image is no error: the job runs without one.
+ */
 function failureOf({ unsupported, image, services }: ScriptJob, user: ImageUser | undefined): Child {
   const names = [image ?? [], services].flat().map(({ name }) => name);
   const invalid = names.map((name) => (user?.variables.expand(name) ? whyNoImage(name, user) : null));

@@ -11,7 +11,10 @@ import { allJobs, type JobState, type PipelineState } from '../run/pipeline-stat
 import type { PipelineRecord } from '../run/record.ts';
 import { startOrder, type Status } from '../run/status.ts';
 
-/** The format of `pipeline show --json`: docs/guides/pipelines.md. Fields with their default value are left out. */
+/**
+ * The output of `pipeline show --json`, as documented in docs/guides/pipelines.md. Fields with their default value are
+ * left out.
+ */
 export interface PipelineView {
   readonly name?: string;
   readonly jobs: readonly PipelineJobView[];
@@ -33,7 +36,7 @@ export interface PipelineJobView {
   readonly environment?: string;
   readonly resourceGroup?: string;
   readonly ends?: Status;
-  /** Null: it could not be created. Absent: it is not known yet. */
+  /** The child pipeline. It is null if it could not be created, and absent while it is not known. */
   readonly child?: PipelineView | null;
   readonly id?: string;
   readonly exitCode?: number;
@@ -42,7 +45,7 @@ export interface PipelineJobView {
   readonly error?: string;
 }
 
-/** In percent, by job. */
+/** The coverage of each job in percent, or null for a job that has none. */
 export type Coverage = ReadonlyMap<JobState, number | null>;
 
 /** Returns a function that shows what the plan says about one of its jobs. */
@@ -82,7 +85,9 @@ export function plannedViews({
   };
 }
 
-/** Each job with the names of the trigger jobs above it, followed by the jobs of its child. */
+/**
+ * Lists each job followed by the jobs of its child pipeline, whose names are prefixed with those of their trigger jobs.
+ */
 export function flatten({ jobs }: PipelineView): readonly PipelineJobView[] {
   return jobs.flatMap((job) => [
     job,
@@ -122,7 +127,10 @@ function resultFields(job: JobState, coverage: Coverage): Partial<PipelineJobVie
   };
 }
 
-/** The first number in the last match of its `coverage` pattern. Null also if the log is gone. */
+/**
+ * Returns the first number in the last match of a job's `coverage` pattern, or null if there is none or the log is
+ * gone.
+ */
 async function readJobCoverage(client: QuorateClient, { planned, view }: JobState): Promise<number | null> {
   if (planned.kind !== 'script' || planned.coverage === null || view === null || !isFinalView(view)) return null;
   const pattern = RE2JS.compile(planned.coverage);

@@ -11,7 +11,7 @@ import { ATTRIBUTES_SUFFIX, parseAttributes } from '../../../../src/content/file
 import { allJobs, fullName, hashJobPath, type PipelineState } from '../run/pipeline-state.ts';
 import { slugOf } from '../../rules/job/variables.ts';
 
-/** Writes the artifacts of each job to `FOLDER/JOB` and its reports to `FOLDER/JOB.reports`, in place of earlier ones. */
+/** Writes the artifacts of each job to `FOLDER/JOB` and its reports to `FOLDER/JOB.reports`, replacing earlier ones. */
 export async function saveArtifacts(client: QuorateClient, state: PipelineState, folder: string): Promise<void> {
   const taken = new Set(['']);
   for (const job of allJobs(state)) {
@@ -38,7 +38,10 @@ export async function saveArtifacts(client: QuorateClient, state: PipelineState,
   }
 }
 
-/** Files already have their modes. Folders respect the umask as they do, and stay removable for the next run. */
+/**
+ * Restores modification times and the modes of folders; files already have their modes. Like files, folders respect the
+ * umask. They also stay removable for the next run.
+ */
 async function setAttributes(stored: StoredFolder, folder: string, list: Uint8Array): Promise<void> {
   const kinds = new Map(await Array.fromAsync(stored.entries(), ({ path, kind }) => [path, kind] as const));
   for (const [path, attributes] of await parseAttributes([list], kinds)) {

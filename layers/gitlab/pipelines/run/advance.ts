@@ -18,18 +18,22 @@ import type { StoredRun } from './stored-run.ts';
 
 const MAX_CONCURRENT_REQUESTS = 16;
 
+/** The run that `advance` works on, and the callbacks through which it starts jobs and learns of changes. */
 export interface Advancing {
   readonly run: StoredRun;
   /** Submits a job that is due. If it postpones the job, it is called again after the next change. */
   readonly start: (due: LocatedJob) => Promise<'postponed' | void>;
-  /** Waits for changes. @returns the ids of jobs, or `all` if the group and all its jobs have to be read again */
+  /**
+   * Waits for changes.
+   * @returns the ids of the changed jobs, or `all` if the group and all its jobs have to be read again
+   */
   readonly changes: (state: PipelineState) => Promise<readonly string[] | 'all'>;
   readonly onState?: (state: PipelineState) => void;
 }
 
 /**
- * Submits each job when it is due, until none is due or running. It keeps no state outside the cluster, so its
- * process may be killed at any point, and several processes may advance one pipeline.
+ * Submits each job when it is due, until none is due or running. No state is kept outside the cluster, so this process
+ * may be killed at any point, and several processes may advance one pipeline.
  * @returns the last state
  */
 export async function advance({ run, start, changes, onState }: Advancing): Promise<PipelineState> {
@@ -44,13 +48,15 @@ export async function advance({ run, start, changes, onState }: Advancing): Prom
     await forEach(obsolete, (id) => run.cancelJob(id));
     for (const id of obsolete) cancelled.add(id);
     const due = dueJobs(state, run.record.played);
-    const untried = due.filter((one) => !postponed.has(idOf(one)));
-    // With a damaged record, it would otherwise be submitted without end.
-    const stuck = untried.find((one) => started.has(idOf(one)));
+    const untried = due.filter((located) => !postponed.has(idOf(located)));
+    // With a damaged record, a job could stay due after its submission, and would then be submitted without end.
+    const stuck = untried.find((located) => started.has(idOf(located)));
     if (stuck !== undefined)
       throw new Rejection('wrongState', `${fullName(stuck.job)} is due although it was submitted`);
-    await forEach(untried, async (one) => {
-      ((await start(one)) === 'postponed' ? postponed : started).add(idOf(one));
+    await forEach(untried, async (located) => {
+      const result = await start(located);
+      if (result === 'postponed') postponed.add(idOf(located));
+      else started.add(idOf(located));
     });
     if (untried.length > 0) continue;
     if (due.length === 0 && !allJobs(state).some(({ status }) => status === 'running')) return state;
@@ -60,7 +66,10 @@ export async function advance({ run, start, changes, onState }: Advancing): Prom
   }
 }
 
-/** Only reads, until no job is due, running or to be cancelled. @returns the last state */
+/**
+ * Follows a pipeline without changing it, until no job is due, running or to be cancelled.
+ * @returns the last state
+ */
 export async function observe({ run, changes }: Pick<Advancing, 'run' | 'changes'>): Promise<PipelineState> {
   for (;;) {
     const state = run.state();
@@ -74,7 +83,10 @@ function reload(run: StoredRun, changed: readonly string[] | 'all'): Promise<voi
   return changed === 'all' ? retryRequest(() => run.reload()) : forEach(changed, (id) => run.reloadJob(id));
 }
 
-/** @param played the manual jobs that start automatically, unless a retry of the pipeline has reset them */
+/**
+ * Returns the jobs that are to be submitted now.
+ * @param played the manual jobs that start automatically, unless a retry of the pipeline has reset them
+ */
 export function dueJobs(state: PipelineState, played: readonly string[]): readonly LocatedJob[] {
   return locateJobs(state).filter(
     ({ job }) =>
@@ -83,7 +95,10 @@ export function dueJobs(state: PipelineState, played: readonly string[]): readon
   );
 }
 
-/** The ids of the jobs to cancel: after a failure with `on_job_failure: all`, and to release resource groups. */
+/**
+ * Returns the ids of the jobs to cancel: those that a failure stops under `on_job_failure: all`, and trigger jobs that
+ * must release their resource group.
+ */
 function obsoleteJobs(state: PipelineState): readonly string[] {
   const stopped = allPipelines(state).filter(({ isStopped }) => isStopped);
   const released = allJobs(state).filter(({ planned, status }) => holdsResourceGroup(planned) && hasEnded(status));
@@ -91,7 +106,7 @@ function obsoleteJobs(state: PipelineState): readonly string[] {
   return jobs.flatMap(({ view }) => (view === null || isFinalView(view) ? [] : [view.id]));
 }
 
-/** Repeats a step that fails temporarily. */
+/** Runs a step for each item with limited concurrency, and repeats a step that fails temporarily. */
 export async function forEach<Item>(items: readonly Item[], step: (item: Item) => Promise<void>): Promise<void> {
   if (items.length === 0) return;
   await Readable.from(items).forEach((item: Item) => retryRequest(() => step(item)), {

@@ -17,7 +17,10 @@ export interface ChildSources extends Pick<PlanRequest, 'repository' | 'others' 
 
 type Trigger = Pick<Start<TriggerJob>, 'job' | 'path' | 'given' | 'dotenv'>;
 
-/** @throws Rejection or InvalidConfig if there can be no child, which fails the trigger job */
+/**
+ * Plans the child pipeline of a trigger job.
+ * @throws Rejection or InvalidConfig if there can be no child, which fails the trigger job
+ */
 export async function planChild(
   trigger: Trigger,
   { readArtifact, known, ...sources }: ChildSources,
@@ -52,7 +55,10 @@ function variablesOfChild({ job, given, dotenv }: Trigger): GivenVariables {
   return { predefined, project: given.project, pipeline: forwarded.flatMap((variable) => forward(variable, own)) };
 }
 
-/** With the values of the parent. Private variables and files stay references: the child has them, too. */
+/**
+ * Returns a variable as the child pipeline gets it, expanded with the values of the parent. References to private and
+ * file variables stay, because the child has those too.
+ */
 function forward(variable: Variable, own: Variables): readonly Variable[] {
   if (variable.raw) return [variable];
   // The parent turns `${HOST_${TARGET}}` into a reference, which the child expands.
@@ -81,10 +87,10 @@ function hasNestedReference({ value }: Variable, own: Variables): boolean {
   return false;
 }
 
-/** Whether a job of the parent writes the configuration of the child. */
+/** Returns whether a job of the parent pipeline generates the configuration of the child. */
 export function isGenerated(target: TriggerJob['target']): boolean {
   return (
     target.kind === 'child' &&
-    [target.include].flat().some((one) => typeof one === 'object' && one !== null && 'artifact' in one)
+    [target.include].flat().some((include) => typeof include === 'object' && include !== null && 'artifact' in include)
   );
 }

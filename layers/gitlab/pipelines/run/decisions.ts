@@ -16,17 +16,21 @@ import {
 import { hasEnded } from './status.ts';
 import type { StoredRun } from './stored-run.ts';
 
-/** Playing and retrying submit nothing. They yield new `Decisions`, under which the jobs are due. */
+// Playing and retrying submit nothing. They yield new `Decisions`, under which the jobs are due.
 
 type Run = Pick<StoredRun, 'decisions' | 'group' | 'state'>;
 
+/** The result of playing or retrying jobs. */
 export interface Decided {
   readonly decisions: Decisions;
   /** The full names of the jobs that will run. */
   readonly jobs: readonly string[];
 }
 
-/** The manual jobs of this name that can start now. @throws UsageError or Rejection `wrongState` if there are none */
+/**
+ * Returns the manual jobs of this name that can start now.
+ * @throws UsageError or Rejection `wrongState` if there are none
+ */
 export function playableJobs(state: PipelineState, name: string): readonly JobState[] {
   const named = allJobs(state).filter((job) => isNamed(job, name));
   const playable = named.filter(isPlayable);
@@ -37,22 +41,26 @@ export function playableJobs(state: PipelineState, name: string): readonly JobSt
   throw new Rejection('wrongState', `the status of ${name} is ${named[0].status}; ${hint}`);
 }
 
-/** A job that is played again keeps the earlier variables for which it gets no new value. */
+/**
+ * Returns the decisions that play the jobs. A job that is played again keeps the earlier variables for which it gets no
+ * new value.
+ */
 export function decidePlay({ decisions }: Run, jobs: readonly JobState[], variables: readonly Variable[]): Decided {
   const played = { ...decisions.played };
   for (const { path, generation, resetWith } of jobs) {
-    const kept = (resetWith ?? []).filter(({ key }) => !variables.some((one) => one.key === key));
+    const kept = (resetWith ?? []).filter(({ key }) => !variables.some((given) => given.key === key));
     played[hashJobPath(path)] = { generation, variables: [...kept, ...variables] };
   }
   return { decisions: { ...decisions, played }, jobs: jobs.map(fullName) };
 }
 
 /**
- * A trigger job that is retried by its name gets a new child pipeline.
- * @param given null: all jobs that have failed or were cancelled, also in child pipelines. The manual ones among them
- *   wait to be played again, so that retrying a flaky test does not repeat a deployment.
- * @param level of the cluster. A leader of version 0.4 ignores `Decisions.reset`, and would start a reset job that was
- *   given with `--play`. So below level 5, a manual job that has run is left as it is, and is retried only by name.
+ * Returns the decisions that retry jobs. A trigger job that is retried by its name gets a new child pipeline.
+ * @param given the names of the jobs, or null for all that have failed or were cancelled, also in child pipelines. With
+ * null, the manual jobs among them wait to be played again, so that retrying a flaky test does not repeat a deployment.
+ * @param level the level of the cluster. A leader of version 0.4 ignores `Decisions.reset`, and would start a reset job
+ * that was given with `--play`. So below level 5, a manual job that has run is left as it is, and is retried only by
+ * name.
  * @throws UsageError if there is no such job, Rejection `wrongState` if none would run or become playable
  */
 export function decideRetry(run: Run, given: readonly string[] | null, level: number): Decided {
@@ -79,7 +87,7 @@ export function decideRetry(run: Run, given: readonly string[] | null, level: nu
   );
 }
 
-/** The manual jobs that had ended, and that a retry of the pipeline has reset instead of starting them. */
+/** Returns the manual jobs that had ended, and that a retry of the pipeline has reset instead of starting them. */
 export function resetJobs(before: PipelineState, after: PipelineState): readonly JobState[] {
   const ended = new Set(allJobs(before).flatMap((job) => (job.view === null ? [] : fullName(job))));
   return allJobs(after).filter(
@@ -110,7 +118,7 @@ function withManualJobsReset(decisions: Decisions, jobs: readonly JobState[]): D
       reset[key] = play;
       delete played[key];
     }
-    // The job gets a new child pipeline, in which `RunRecord.played` would start these a second time.
+    // The job gets a new child pipeline, in which `RunRecord.played` would start the manual jobs a second time.
     for (const inner of job.child === null ? [] : allJobs(job.child)) {
       if (isManual(inner) && inner.view !== null)
         reset[hashJobPath(inner.path)] = { generation: inner.generation + 1, variables: [] };
@@ -119,7 +127,10 @@ function withManualJobsReset(decisions: Decisions, jobs: readonly JobState[]): D
   return { ...decisions, played, reset };
 }
 
-/** A manual trigger job keeps its child, whose jobs were played with it and are retried only by name. */
+/**
+ * Returns the failed and cancelled jobs that a retry of the whole pipeline considers. A manual trigger job keeps its
+ * child, whose jobs were played with it and are retried only by name.
+ */
 function failedJobs({ jobs }: PipelineState): readonly JobState[] {
   return jobs.flatMap((job) => {
     if (job.child !== null && isManual(job)) return [];
@@ -128,12 +139,16 @@ function failedJobs({ jobs }: PipelineState): readonly JobState[] {
   });
 }
 
-/** Whether the job is a manual one that was submitted, or has such a job in its child pipeline. */
+/** Returns whether the job is a manual one that was submitted, or has such a job in its child pipeline. */
 function includesManualRun(job: JobState): boolean {
-  return [job, ...(job.child === null ? [] : allJobs(job.child))].some((one) => isManual(one) && one.view !== null);
+  const jobs = [job, ...(job.child === null ? [] : allJobs(job.child))];
+  return jobs.some((candidate) => isManual(candidate) && candidate.view !== null);
 }
 
-/** @param selected those of the failed jobs that the retry has considered */
+/**
+ * Explains why a retry of the whole pipeline starts no job.
+ * @param selected the failed jobs that the retry has considered
+ */
 function whyNothingIsRetried(state: PipelineState, selected: readonly JobState[]): string {
   const omitted = failedJobs(state).find((job) => !selected.includes(job));
   if (omitted !== undefined)
@@ -173,7 +188,10 @@ function hasRunningChild({ child }: JobState): boolean {
   return child !== null && allJobs(child).some(({ status }) => status === 'running' || status === 'ready');
 }
 
-/** The jobs of its child must not run again on their own, because nothing holds the resource group for them. */
+/**
+ * Returns whether a trigger job has released its resource group. The jobs of its child must then not run again on their
+ * own, because nothing holds the group for them.
+ */
 function hasReleased({ planned, status }: JobState): boolean {
   return holdsResourceGroup(planned) && hasEnded(status);
 }

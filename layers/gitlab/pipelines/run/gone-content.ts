@@ -5,12 +5,14 @@ import { ApiError } from '../../../../src/client/http/client-error.ts';
 
 const CAUSE = 'gave way to newer content when space ran out';
 
-/** @throws Rejection `gone` instead of the error for a missing blob */
+/** Rethrows an error of reading the sources. A missing blob becomes the Rejection `gone`. */
 export function throwIfSourcesGone(error: unknown): never {
   throw isMissing(error) ? new Rejection('gone', `the sources of the pipeline ${CAUSE}: start a new pipeline`) : error;
 }
 
-/** @returns a function that throws Rejection `gone` instead of the error for a missing blob */
+/**
+ * Returns a function that rethrows an error of reading a job's artifacts. A missing blob becomes the Rejection `gone`.
+ */
 export function throwIfArtifactsGone(job: JobView | null): (error: unknown) => never {
   return (error) => {
     if (job === null || !isMissing(error)) throw error;

@@ -14,7 +14,10 @@ export class GroupChanges implements Disposable {
   #after: string;
   #phase: string;
 
-  /** @param also further kinds of events that end the wait of `next` */
+  /**
+   * Starts following the events of the group.
+   * @param also further kinds of events that end the wait of `next`
+   */
   constructor(client: QuorateClient, group: GroupView, also: readonly 'pipeline'[] = []) {
     this.#kinds = ['job', 'group', ...also];
     const { id, index } = group;
@@ -26,7 +29,10 @@ export class GroupChanges implements Disposable {
     });
   }
 
-  /** Waits for changes. @returns the ids of jobs, or `all` if the group and all its jobs have to be read again */
+  /**
+   * Waits for changes.
+   * @returns the ids of the changed jobs, or `all` if the group and all its jobs have to be read again
+   */
   async next(): Promise<readonly string[] | 'all'> {
     await this.#wake.promise;
     if (this.#failure !== null) throw this.#failure;
@@ -76,7 +82,10 @@ export class GroupChanges implements Disposable {
   }
 }
 
-/** Differs if a change of the group matters to the pipeline. Most changes only count its jobs. */
+/**
+ * Returns a text that changes only when a change of the group matters to the pipeline. Most changes only update the
+ * counts of its jobs.
+ */
 function phaseOf(group: GroupView | null): string {
   return `${group?.state} ${group?.labels[LABELS.decisions]}`;
 }

@@ -11,7 +11,7 @@ import type { Variable } from '../../rules/job/variables.ts';
 import { FOLDERS } from '../../rules/job/ci-job.ts';
 import { REGISTRY_ADDRESS_FILE } from '../../rules/job/cluster-registry.ts';
 
-/** A folder that the last attempt of a job has left; null: it has none. */
+/** Opens a folder in the outputs of a job's last attempt. Returns null if there is no such folder. */
 export async function outputFolder(
   client: QuorateClient,
   job: JobView | null,
@@ -21,7 +21,7 @@ export async function outputFolder(
   return root === undefined ? null : StoredFolder.open(client, parseName(root), path);
 }
 
-/** A configuration in the artifacts of a job; null: there is no such file. */
+/** Reads a configuration from the artifacts of a job. Returns null if there is no such file. */
 export async function readGeneratedConfig(
   client: QuorateClient,
   job: JobView | null,
@@ -31,7 +31,10 @@ export async function readGeneratedConfig(
   return bytes ? Buffer.from(await forAnyMachine(client, job, decodeText(bytes, path))) : null;
 }
 
-/** Replaces the address of the registry in a text that the job has written, since other machines have another one. */
+/**
+ * Replaces the address of the registry by its placeholder in a text that the job has written, since other machines have
+ * another address.
+ */
 async function forAnyMachine(client: QuorateClient, job: JobView | null, text: string): Promise<string> {
   const recorded = await (await outputFolder(client, job, '.'))?.read(REGISTRY_ADDRESS_FILE, 'imageNameLength');
   if (!recorded?.length) return text;
@@ -39,7 +42,10 @@ async function forAnyMachine(client: QuorateClient, job: JobView | null, text: s
   return text.replaceAll(new RegExp(`(?<![\\w.])${address}(?!\\d)`, 'g'), REGISTRY_PLACEHOLDER);
 }
 
-/** The variables in the dotenv reports of a job. @throws Rejection for a report that GitLab refuses */
+/**
+ * Reads the variables in the dotenv reports of a job.
+ * @throws Rejection for a report that GitLab refuses
+ */
 export async function readDotenv(client: QuorateClient, job: JobView): Promise<readonly Variable[]> {
   const folder = await outputFolder(client, job, posix.join(FOLDERS.reports, 'dotenv'));
   if (folder === null) return [];
@@ -56,12 +62,12 @@ export async function readDotenv(client: QuorateClient, job: JobView): Promise<r
   return variables;
 }
 
-/** GitLab's format has neither quotes nor values of several lines. */
+/** Parses a dotenv report in GitLab's format, which has neither quotes nor values of several lines. */
 export function parseDotenvReport(text: string, what: string): readonly Variable[] {
-  return text.split('\n').flatMap((line, at) => {
+  return text.split('\n').flatMap((line, index) => {
     if (/^\s*(?:#|$)/.test(line)) return [];
     const [, key, value = ''] = /^\s*(\w+)\s*=(.*)$/s.exec(line) ?? [];
-    if (key === undefined) throw new Rejection('invalidRequest', `line ${at + 1} of ${what} is not KEY=VALUE`);
+    if (key === undefined) throw new Rejection('invalidRequest', `line ${index + 1} of ${what} is not KEY=VALUE`);
     return [{ key, value: value.trim() }];
   });
 }

@@ -18,34 +18,44 @@ import { machineForTags } from './machine-for-tags.ts';
 import { fullName } from './pipeline-state.ts';
 import { LABELS, RETENTION, type RunRecord } from './record.ts';
 
-/** Translates the jobs of a pipeline to jobs of the cluster. */
+// This module translates the jobs of a pipeline to jobs of the cluster.
 
-/** GitLab's default for new projects. */
+/** GitLab's default job timeout for new projects. */
 const DEFAULT_TIMEOUT_MS = 60 * 60 * 1000;
 
+/** Everything that the spec of a due job is built from. */
 export interface Start<Job extends PlannedJob = PlannedJob> {
   readonly run: Pick<RunRecord, 'settings' | 'sources'>;
   readonly job: Job;
   readonly path: readonly string[];
   readonly given: GivenVariables;
-  /** The ids of the jobs whose artifacts it gets. */
+  /** The ids of the jobs whose artifacts this job gets. */
   readonly artifactsFrom: readonly string[];
   readonly dotenv: readonly Variable[];
   readonly now: number;
 }
 
+/** The choices with which a job is submitted. They are relaxed when the cluster refuses the job. */
 export interface Placement {
-  /** `ignore`: any runner may run it that has the system, architecture and GPU that they name. */
+  /**
+   * Whether a runner must have the job's tags. With `ignore`, any runner may run the job that has the system,
+   * architecture and GPU that the tags name.
+   */
   readonly tags: 'require' | 'ignore';
   /** The level that the cluster is assumed to have. */
   readonly level: number;
-  /** What the job gets unless the settings of the pipeline say it. Absent: `own`. */
+  /** The access that the job gets unless the settings of the pipeline specify one. The default is `own`. */
   readonly access?: 'project' | undefined;
-  /** Why the cluster has refused privileges for its Docker daemons. Absent: it asks for them. */
+  /**
+   * The reason why the cluster has refused privileges for the job's Docker daemons. Without one, the job asks for them.
+   */
   readonly whyUnprivileged?: string;
 }
 
-/** @throws Rejection when the cluster cannot run such a job */
+/**
+ * Builds the spec of a job that runs a script.
+ * @throws Rejection when the cluster cannot run such a job
+ */
 export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSpec {
   const { run, job, artifactsFrom } = start;
   if (job.unsupported !== null) throw new Rejection('invalidRequest', job.unsupported);
@@ -61,7 +71,7 @@ export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSp
   const template = { constraints: required, outputs: ciJob.artifacts.size > 0 ? [REGISTRY_ADDRESS_FILE] : [] };
   const { whyUnprivileged, level } = placement;
   const { spec, settings, subtree } = translateJob({ ...ciJob, warnings, whyUnprivileged }, template, level);
-  const outputsOf = artifactsFrom.map((id, at) => ({ job: id, at: `${FOLDERS.dependencies}/${at}` }));
+  const outputsOf = artifactsFrom.map((id, index) => ({ job: id, at: `${FOLDERS.dependencies}/${index}` }));
   const common = commonFields(start);
   return {
     ...common,
@@ -87,23 +97,20 @@ function outputsRetentionOf({ artifactsTtlMs = Infinity }: ScriptJob): Pick<JobS
   return artifactsTtlMs < LIMITS.pipelineTtlMs ? { outputsRetention: `${Math.ceil(artifactsTtlMs / 1000)}s` } : {};
 }
 
-/** What a server would send to a runner for the job. */
+/** Returns the job as a GitLab server would send it to a runner. */
 function ciJobOf(start: Start<ScriptJob>): CiJob {
   const { job, run, artifactsFrom } = start;
   const { images, defaultImage, template } = run.settings;
   const variables = variablesOf(start);
   const hasImage = job.image !== null && variables.expand(job.image.name) !== '';
-  const image = hasImage
-    ? job.image
-    : defaultImage === null
-      ? null
-      : { entrypoint: null, user: null, ...job.image, name: defaultImage };
+  const fallback = defaultImage === null ? null : { entrypoint: null, user: null, ...job.image, name: defaultImage };
+  const image = hasImage ? job.image : fallback;
   const report = { exclude: [], untracked: false, when: 'always' } as const;
   return {
     variables: new Variables([...variables, ...variablesOfScript(Object.keys(job.idTokens))]).forRunner(),
     unmasked: [],
     publicKeys: [...variables]
-      .filter((one) => !one.private && !Object.hasOwn(job.idTokens, one.key))
+      .filter((variable) => !variable.private && !Object.hasOwn(job.idTokens, variable.key))
       .map(({ key }) => key),
     identities: Object.fromEntries(Object.entries(job.idTokens).map(([key, [audience = '']]) => [key, audience])),
     projectPath: new Variables(start.given.predefined).expand('$CI_PROJECT_PATH'),
@@ -112,7 +119,7 @@ function ciJobOf(start: Start<ScriptJob>): CiJob {
     postGetSourcesScript: [],
     steps: [job.script.map(withRegistryLogin)],
     afterScript: job.afterScript.map(withRegistryLogin),
-    dependencies: artifactsFrom.map((_, at) => `${FOLDERS.dependencies}/${at}/${FOLDERS.artifacts}`),
+    dependencies: artifactsFrom.map((_, index) => `${FOLDERS.dependencies}/${index}/${FOLDERS.artifacts}`),
     artifacts: new Map([
       ...Object.entries(job.reports).map(
         ([kind, paths]) => [`${FOLDERS.reports}/${kind}`, { ...report, paths }] as const,
@@ -129,18 +136,25 @@ function ciJobOf(start: Start<ScriptJob>): CiJob {
   };
 }
 
-/** A trigger job only records its child. If it has a resource group to hold, it runs until it is cancelled. */
+/**
+ * Builds the spec of a trigger job, which only records its child. If the job has a resource group to hold, it runs
+ * until it is cancelled.
+ */
 export function triggerSpec(start: Start, child: string): JobSpec {
   const common = { ...commonFields(start), ...waitingFields(start) };
   const command = holdsResourceGroup(start.job) ? ['sleep', String(LIMITS.pipelineTtlMs / 1000)] : ['true'];
   return { ...common, command, labels: { ...common.labels, [LABELS.child]: child }, timeout: RETENTION };
 }
 
+/** Returns whether a trigger job holds a resource group for as long as its child pipeline runs. */
 export function holdsResourceGroup(job: PlannedJob): boolean {
   return job.kind === 'trigger' && job.strategy !== null && job.resourceGroup !== null;
 }
 
-/** Stands for a job that cannot start, so that its failure and the reason are stored like any other. */
+/**
+ * Builds the spec of a stand-in for a job that cannot start, so that the failure and its reason are stored like any
+ * other.
+ */
 export function failureSpec(start: Pick<Start, 'run' | 'job' | 'path'>, reason: string): JobSpec {
   const stdin = `${reason.slice(0, LIMITS.specBytes / 8).toWellFormed()}\n`;
   return { ...commonFields(start), command: ['sh', '-c', 'cat; exit 1'], stdin };
@@ -173,7 +187,7 @@ function waitingFields({ job, given, now }: Start): Pick<JobSpec, 'notBefore' | 
   };
 }
 
-/** A number for `CI_JOB_ID` and the id of a child pipeline, which every process derives in the same way. */
+/** Returns a number for `CI_JOB_ID` or the id of a child pipeline, which every process derives in the same way. */
 export function numberOf({ predefined }: GivenVariables, name: string): string {
   const pipeline = new Variables(predefined).expand('$CI_PIPELINE_ID');
   return String(hash('sha256', `${pipeline} ${name}`, 'buffer').readUIntBE(0, 5));
@@ -189,24 +203,31 @@ function variablesOf({ given, job, dotenv }: Start<ScriptJob>): Variables {
   return withCredentials(Variables.ofJob(given, { ...job, predefined }, dotenv));
 }
 
-/** The label that `quorate token create --tag` gives to runners. */
+/** Returns the constraint for a tag. It requires the label that `quorate token create --tag` gives to runners. */
 function constraintOf(tag: string): string {
   return `${identifier.safeParse(tag).data ?? (slugOf(tag) || 'tag')} == yes`;
 }
 
-/** The configuration can override this variable for its jobs, but not among those of the event. */
+/**
+ * Returns whether the ref is protected. Only the variables of the event are read, because the configuration can
+ * override the variable for its jobs.
+ */
 function hasProtectedRef({ given }: Start): boolean {
   return new Variables(given.predefined).expand('$CI_COMMIT_REF_PROTECTED') === 'true';
 }
 
-/** The cluster treats a fallback as the beginning of a key. With this ending it matches no longer key. */
+/**
+ * Returns the name of a cache in the cluster. The cluster treats a fallback as the beginning of a key, so the suffix
+ * keeps it from matching a longer key.
+ */
 function cacheName(key: string, isProtected: boolean, { predefined }: GivenVariables): string {
   const repository = new Variables(predefined).expand('$CI_PROJECT_PATH');
   return `${repository}: ${key}${isProtected ? PROTECTED_SUFFIX : ' (unprotected)'}`;
 }
 
 /**
- * GitLab's other reasons are faults of the system, after which the cluster runs a job again in any case.
+ * Translates `retry` for script failures and timeouts. GitLab's other reasons are faults of the system, after which the
+ * cluster runs a job again in any case.
  * @param timeoutCodes the exit codes that mean a timeout
  */
 function retryOf({ retry: { max, when, exitCodes } }: ScriptJob, timeoutCodes: readonly number[]): JobSpec['retry'] {

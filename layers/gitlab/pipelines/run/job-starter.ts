@@ -35,14 +35,20 @@ const NO_RUNNER_ADVICE = 'see --no-images and --wait-for-runners';
 export class JobStarter {
   readonly #run: StoredRun;
   readonly #local: LocalSources;
-  /** Undefined: the token does not allow jobs with access to their project, so they run without it. */
+  /**
+   * The access that jobs ask for. It becomes undefined if the token does not allow jobs with access to their project,
+   * so that they run without it.
+   */
   #access: Placement['access'] = 'project';
   readonly #extra: Pick<JobSpec, 'awaitedBy'>;
   #level: number;
-  /** By the id and the attempt of the job that has reported them. */
+  /** The variables of dotenv reports, by the id and the attempt of the job that has reported them. */
   readonly #dotenv = new Map<string, readonly Variable[]>();
 
-  /** @param extra fields for the jobs that run a script @param level of the cluster; otherwise refusals show it */
+  /**
+   * @param extra further fields for the jobs that run a script
+   * @param level the level of the cluster, if it is known; otherwise refusals reveal it
+   */
   constructor(
     run: StoredRun,
     local: LocalSources,
@@ -55,7 +61,10 @@ export class JobStarter {
     this.#local = local;
   }
 
-  /** @param manual the variables of the user who plays it */
+  /**
+   * Submits a job. If the job itself is the reason why it cannot start, submits a stand-in that fails with that reason.
+   * @param manual the variables of the user who plays the job
+   */
   async start(
     pipeline: PipelineState,
     { planned: job, path, generation, playedWith }: JobState,
@@ -66,7 +75,7 @@ export class JobStarter {
     const given = { ...stored, pipeline: [...stored.pipeline, ...manual] };
     const common = { run: this.#run.record, job, path, generation, given };
     try {
-      const named = new Map(pipeline.jobs.map((one) => [one.planned.name, one]));
+      const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
       const inputs = await this.#inputsFrom([...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign]);
       const start = { ...common, ...inputs, now: Date.now() };
@@ -82,7 +91,10 @@ export class JobStarter {
     }
   }
 
-  /** A token may not be allowed to read the level of the cluster or its runners, so refusals show what is possible. */
+  /**
+   * Submits a job with a script, and asks for less after each refusal. A token may not be allowed to read the level of
+   * the cluster or its runners, so only refusals show what is possible.
+   */
   async #startScript(
     start: Due<ScriptJob>,
     placement: Placement = { tags: 'require', level: this.#level },
@@ -141,7 +153,7 @@ export class JobStarter {
       const id = variables.expand(need.pipeline);
       const name = variables.expand(need.job);
       const found = allPipelines(this.#run.state())
-        .find((one) => new Variables(one.variables.predefined).expand('$CI_PIPELINE_ID') === id)
+        .find((pipeline) => new Variables(pipeline.variables.predefined).expand('$CI_PIPELINE_ID') === id)
         ?.jobs.find(({ planned, status }) => planned.name === name && status === 'success');
       if (found !== undefined) return [found];
       if (need.optional) return [];
@@ -166,7 +178,7 @@ export class JobStarter {
   }
 }
 
-/** The files as they were uploaded: the working copy may have changed since. */
+/** Returns the files of the project as they were uploaded. The working copy may have changed since. */
 export async function uploadedRepository({ client, record }: StoredRun): Promise<Repository> {
   const folder = await StoredFolder.open(client, parseName(record.sources), FOLDERS.checkout).catch(throwIfSourcesGone);
   assert(folder !== null, 'the sources have the folder of the project');
@@ -178,13 +190,16 @@ export async function uploadedRepository({ client, record }: StoredRun): Promise
   };
 }
 
-/** With the sources that a job with these variables gets. @throws Rejection */
+/**
+ * Returns the record with the sources that a job with these variables gets.
+ * @throws Rejection
+ */
 function recordFor(record: RunRecord, variables: Variables): RunRecord {
   const root = record.checkouts && rootFor(record.checkouts, lookupIn(variables));
   return { ...record, sources: root ?? record.sources };
 }
 
-/** A node of version 0.2 refuses newer fields as unknown. */
+/** Returns whether the cluster is too old for a spec. A node of version 0.2 refuses newer fields as unknown. */
 function needsUpgrade(error: unknown): error is Error {
   return error instanceof ApiError && (error.code === 'needsUpgrade' || error.code === 'unknownField');
 }
@@ -197,9 +212,12 @@ function isInfeasible(error: unknown): error is ApiError {
   return error instanceof ApiError && error.code === 'infeasible';
 }
 
-/** @throws the error if the job is not its cause, so that a retry or another token may succeed */
+/**
+ * Returns the reason why a job cannot start.
+ * @throws the error if the job is not its cause, so that a retry or another token may succeed
+ */
 function reasonOf(error: unknown, { secrets }: RunRecord): string {
-  // Below level 3 they are deleted when the pipeline ends, and a restored backup lacks their key.
+  // Below level 3, the secrets are deleted when the pipeline ends. A restored backup lacks their key.
   if (
     error instanceof ApiError &&
     error.code === 'unknownSecret' &&

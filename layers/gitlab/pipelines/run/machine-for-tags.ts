@@ -1,4 +1,4 @@
-/** A name of a platform, and the values of a runner's label that it allows. */
+/** A pattern for the names of a platform, and the values of a runner's label that the platform allows. */
 type Platform = readonly [name: string, values: readonly string[]];
 
 const SYSTEMS: readonly Platform[] = [
@@ -29,8 +29,8 @@ const NAMES = [...SYSTEMS, ...ARCHITECTURES].map(([name]) => name);
 const KNOWN_WORDS = new RegExp(wordPattern([...NAMES, GPU, GENERAL].join('|')), 'g');
 
 /**
- * What tags say about the machine of a job. A success on another kind of machine would prove nothing. A tag with any
- * other word, such as `windows-team` or `no-gpu`, may mean something else, and says nothing.
+ * Returns the kind of machine that the tags of a job describe, since a success on another kind would prove nothing. A
+ * tag with an unknown word, such as `windows-team` or `no-gpu`, may mean something else and is ignored.
  */
 export function machineForTags(tags: readonly string[]): { readonly constraints: string[]; readonly hasGpu: boolean } {
   const descriptions = tags
@@ -44,7 +44,10 @@ export function machineForTags(tags: readonly string[]): { readonly constraints:
   };
 }
 
-/** A runner that builds for several platforms has the tags of all, so tags that contradict each other allow each. */
+/**
+ * Returns the constraint for a label. A runner that builds for several platforms has the tags of all, so tags that
+ * contradict each other allow each of their platforms.
+ */
 function constraintsOn(label: string, platforms: readonly Platform[]): readonly string[] {
   const all = [...new Set(platforms.flatMap(([, values]) => values))];
   if (all.length === 0) return [];
@@ -53,7 +56,7 @@ function constraintsOn(label: string, platforms: readonly Platform[]): readonly 
   return [allowed.length === 1 ? `${label} == ${allowed[0]}` : `${label} in (${allowed.join(', ')})`];
 }
 
-/** Matches whole words, also with a version as in `win10`. */
+/** Returns a pattern that matches whole words, also with a version as in `win10`. */
 function wordPattern(words: string): RegExp {
   return new RegExp(`\\b(?:${words})\\d*\\b`);
 }

@@ -10,16 +10,16 @@ export type PipelineEvent =
   | { readonly kind: 'supersedeFailed'; readonly pipeline: string | null; readonly reason: string }
   /** The state of all jobs: first when following begins, then after changes. It may repeat the previous one. */
   | { readonly kind: 'state'; readonly state: PipelineState }
-  /** The cluster cannot advance it, at least for now. */
+  /** The cluster cannot advance the pipeline, at least for now. */
   | { readonly kind: 'problem'; readonly message: string }
   /** The signal has aborted. Further states follow until all jobs have ended. */
   | { readonly kind: 'cancelling' };
 
-/** It must not throw. */
+/** A receiver of the events of a pipeline. It must not throw. */
 export type PipelineListener = (event: PipelineEvent) => void;
 
 export interface PipelineOptions {
-  /** Cancels the pipeline. */
+  /** The signal that cancels the pipeline. */
   readonly signal: AbortSignal;
   readonly onEvent: PipelineListener;
 }
@@ -28,7 +28,7 @@ export interface PipelineOptions {
 const NO_ROOM = 'it waits until its project has room: ';
 const NEEDS_USER = ': the child pipeline needs ';
 
-/** The leader keeps trying. */
+/** Returns the problem of a pipeline that waits until its project has room. The leader keeps trying meanwhile. */
 export function noRoomProblem(reason: string): string {
   return NO_ROOM + reason;
 }
@@ -37,13 +37,16 @@ export function waitsForRoom(problem: string): boolean {
   return problem.startsWith(NO_ROOM);
 }
 
-/** Only a command can start this trigger job. @param what such as "the project group/templates" */
+/**
+ * Returns the problem of a trigger job that only a command can start.
+ * @param what the missing source, such as "the project group/templates"
+ */
 export function needsUserProblem(pipeline: string, trigger: string, what: string): string {
   const next = `run quorate pipeline resume ${pipeline} with the flags that provide it`;
   return `${trigger}${NEEDS_USER}${what}, which was not uploaded with the pipeline; ${next}`;
 }
 
-/** The trigger job that a problem asks a command to start. */
+/** Returns the trigger job that a problem asks a command to start, if any. */
 export function triggerNeedingUser(problem: string, state: PipelineState): LocatedJob | undefined {
   return locateJobs(state).find(({ job }) => problem.startsWith(fullName(job) + NEEDS_USER));
 }

@@ -7,7 +7,7 @@ import type { PlannedJob, TriggerJob } from '../plan/plan.ts';
 import type { PipelineRecord } from './record.ts';
 import { combine, type Outcome, outcomesOf, type Status } from './status.ts';
 
-/** The state of a pipeline is not stored. It follows from its plan and from its jobs in the cluster. */
+/** The state of a pipeline. It is not stored, but follows from the plan and from the jobs in the cluster. */
 export interface PipelineState extends PipelineRecord {
   readonly status: Status;
   readonly isStopped: boolean;
@@ -16,15 +16,18 @@ export interface PipelineState extends PipelineRecord {
 
 export interface JobState extends Outcome {
   readonly planned: PlannedJob;
-  /** The names of the trigger jobs above it, then its own. */
+  /** The names of the trigger jobs above this job, followed by its own. */
   readonly path: readonly string[];
-  /** How often it and the trigger jobs above it were retried. */
+  /** The number of times that this job and the trigger jobs above it were retried. */
   readonly generation: number;
-  /** The variables with which it was played through the cluster. Null: it was not. */
+  /** The variables with which the job was played through the cluster, or null if it was not. */
   readonly playedWith: readonly Variable[] | null;
-  /** The variables that it keeps for its next play. Null: no retry of the pipeline has reset it to a manual job. */
+  /**
+   * The variables that the job keeps for its next play, or null if no retry of the pipeline has reset it to a manual
+   * job.
+   */
   readonly resetWith: readonly Variable[] | null;
-  /** Null: it was not submitted. */
+  /** The job in the cluster, or null if it was not submitted. */
   readonly view: JobView | null;
   readonly child: PipelineState | null;
 }
@@ -35,18 +38,25 @@ export interface LocatedJob {
   readonly job: JobState;
 }
 
+/** A job that is in the cluster, with the record of its child pipeline if it has one. */
 export interface Submitted {
   readonly view: JobView;
   readonly child: PipelineRecord | null;
   readonly generation: number;
 }
 
-/** What users have asked for since the pipeline was started, by `hashJobPath` the path of the job. It is stored as JSON. */
+/**
+ * The plays and retries that users have asked for since the pipeline started. Each map is keyed by the `hashJobPath` of
+ * a job's path. It is stored as JSON.
+ */
 export interface Decisions {
-  /** How often. A submitted job of an earlier generation no longer counts. */
+  /** The number of retries of each job. A submitted job of an earlier generation no longer counts. */
   readonly retried: Readonly<Record<string, number>>;
   readonly played: Readonly<Record<string, Play>>;
-  /** The manual jobs that a retry of the pipeline has reset. `RunRecord.played` no longer starts them, in any generation. */
+  /**
+   * The manual jobs that a retry of the pipeline has reset. `RunRecord.played` no longer starts them, in any
+   * generation.
+   */
   readonly reset?: Readonly<Record<string, Play>>;
 }
 
@@ -58,22 +68,26 @@ interface Play {
 
 export const NO_DECISIONS: Decisions = { retried: {}, played: {} };
 
-type Place = Pick<JobState, 'path' | 'generation'>;
-type Instance = Place & Pick<JobState, 'planned' | 'playedWith' | 'resetWith'>;
+type JobIdentity = Pick<JobState, 'path' | 'generation'>;
+type Instance = JobIdentity & Pick<JobState, 'planned' | 'playedWith' | 'resetWith'>;
 
+/** What the cluster knows about a run. Together with the plan, this determines its state. */
 export interface Facts {
-  /** By `hashJobPath` their path. */
+  /** The submitted jobs, by the `hashJobPath` of their path. */
   readonly submitted: ReadonlyMap<string, Submitted>;
   readonly decisions: Decisions;
-  /** No further job may start. */
+  /** Whether the pipeline is stopped, so that no further job may start. */
   readonly isStopped: boolean;
 }
 
-/** @param above the trigger job of a child pipeline */
+/**
+ * Computes the state of a pipeline and its children.
+ * @param above the trigger job, if the pipeline is a child
+ */
 export function stateOf(
   record: PipelineRecord,
   facts: Facts,
-  above: Place = { path: [], generation: 0 },
+  above: JobIdentity = { path: [], generation: 0 },
 ): PipelineState {
   const { plan, variables } = record;
   const { isStopped, decisions } = facts;
@@ -86,7 +100,8 @@ export function stateOf(
     const play = decisions.played[key];
     const reset = decisions.reset?.[key];
     const playedWith = play?.generation === generation ? play.variables : null;
-    const resetWith = reset === undefined ? null : reset.generation === generation ? reset.variables : [];
+    let resetWith: JobState['resetWith'] = null;
+    if (reset !== undefined) resetWith = reset.generation === generation ? reset.variables : [];
     const instance = { planned, path, generation, playedWith, resetWith };
     if (playedWith !== null) played.add(planned);
     const submitted = facts.submitted.get(key);
@@ -128,7 +143,10 @@ function submittedState(instance: Instance, submitted: Submitted, facts: Facts):
   return { ...own, child, ...outcomeOfTrigger(planned, child.status) };
 }
 
-/** @param child the status of its child pipeline */
+/**
+ * Returns the outcome of a trigger job.
+ * @param child the status of its child pipeline
+ */
 export function outcomeOfTrigger({ strategy, allowFailure }: TriggerJob, child: Status): Outcome {
   const optional = allowFailure === true;
   if (strategy === null) return { status: 'success', optional };
@@ -146,17 +164,17 @@ export function hasStarted(view: JobView | null): boolean {
   return view !== null && view.attempts.some(({ startedAt }) => startedAt !== null);
 }
 
-/** Identifies a job within its group. */
+/** Returns the key that identifies a job within its group. */
 export function hashJobPath(path: readonly string[]): string {
   return hash('sha256', JSON.stringify(path)).slice(0, 32);
 }
 
-/** The name that users see and type. */
+/** Returns the name of a job that users see and type. */
 export function fullName({ path }: Pick<JobState, 'path'>): string {
   return path.join(' > ');
 }
 
-/** Whether a name selects this job: its full name, or the name of its `parallel` definition. */
+/** Returns whether a name selects this job: its full name, or the name of its `parallel` definition. */
 export function isNamed({ path, planned }: Pick<JobState, 'path' | 'planned'>, name: string): boolean {
   return [planned.name, planned.definition].some((own) => fullName({ path: path.with(-1, own) }) === name);
 }
@@ -165,12 +183,12 @@ export function allPipelines(pipeline: PipelineState): readonly PipelineState[] 
   return [pipeline, ...pipeline.jobs.flatMap(({ child }) => (child === null ? [] : allPipelines(child)))];
 }
 
-/** Each trigger job is followed by the jobs of its child. */
+/** Returns the jobs of a pipeline, with each trigger job followed by the jobs of its child. */
 export function allJobs({ jobs }: PipelineState): readonly JobState[] {
   return jobs.flatMap((job) => (job.child === null ? [job] : [job, ...allJobs(job.child)]));
 }
 
-/** The jobs of a pipeline, then those of its children. */
+/** Returns the jobs of a pipeline and then those of its children, each with the pipeline that contains it. */
 export function locateJobs(state: PipelineState): readonly LocatedJob[] {
   return allPipelines(state).flatMap((pipeline) => pipeline.jobs.map((job) => ({ pipeline, job })));
 }

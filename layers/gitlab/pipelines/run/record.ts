@@ -14,30 +14,31 @@ import { readAtMost } from '../../../../node/platform/streams/byte-reader.ts';
 import type { Checkouts } from '../plan/job-checkout.ts';
 import type { Plan } from '../plan/plan.ts';
 
-/** What the cluster stores of a pipeline besides its group and its jobs: docs/internals/formats.md#pipelines. */
+// This module defines what the cluster stores of a pipeline besides its group and its jobs
+// (docs/internals/formats.md#pipelines).
 
 const VERSION = 1;
 export const RETENTION = formatDuration(LIMITS.pipelineTtlMs);
 
 export const LABELS = {
-  /** Of a group: the digest of its `RunRecord`. */
+  /** The label of a group with the digest of its `RunRecord`. */
   record: 'pipeline',
-  /** Of a group: equal for the pipelines of one ref from one working copy. */
+  /** The label of a group that is equal for the pipelines of one ref from one working copy. */
   origin: 'pipeline.origin',
-  /** Of a group: the digest of its `Decisions`. Absent: there are none. */
+  /** The label of a group with the digest of its `Decisions`. It is absent if there are none. */
   decisions: GROUP_LABELS.decisions,
-  /** Of a job: which job of which plan it is. */
+  /** The label of a job that identifies it in the plans of the run: the `hashJobPath` of its path. */
   job: 'pipeline.job',
-  /** Of a job: its generation. Absent: 0. */
+  /** The label of a job with its generation. It is absent for generation 0. */
   generation: 'pipeline.generation',
-  /** Of a trigger job: the digest of the `PipelineRecord` of its child. */
+  /** The label of a trigger job with the digest of the `PipelineRecord` of its child. */
   child: CHILD_LABEL,
 } as const;
 
 /** One pipeline, which may be a child. */
 export interface PipelineRecord {
   readonly plan: Plan;
-  /** The value of a private one says where its secret is. */
+  /** The given variables. The value of a private variable only says where its secret is. */
   readonly variables: GivenVariables;
 }
 
@@ -47,22 +48,25 @@ export interface RunRecord extends PipelineRecord {
   readonly sources: string;
   /** The trees for its jobs. Absent in records of earlier versions, whose jobs all get `sources`. */
   readonly checkouts?: Checkouts;
-  /** Equal for equal commits and files. */
+  /** A hash that is equal for equal commits and files. */
   readonly revision: string;
-  /** Null: every `changes` matches. */
+  /** The paths that the event has changed, or null if every `changes` matches. */
   readonly changes: readonly string[] | null;
-  /** What its children read from elsewhere: see `recordedSourcesOf`. Absent in records of earlier versions. */
+  /** What the child pipelines read from elsewhere; see `recordedSourcesOf`. Records of earlier versions lack it. */
   readonly recorded?: RecordedSources;
   /** The secrets that only this run has. */
   readonly secrets: readonly string[];
   /** Manual jobs that start automatically. */
   readonly played: readonly string[];
-  /** The job that has started it, if any, does not wait for it. */
+  /** Whether the job that has started the run, if any, does not wait for it. */
   readonly detached?: true | undefined;
   readonly settings: JobSettings;
 }
 
-/** By the JSON of a `Question`. Files are in base64. A question that was refused has no answer. */
+/**
+ * The recorded answers, by the JSON of their `Question`. Files are in base64. A question that was refused has no
+ * answer.
+ */
 export type RecordedSources = Readonly<Record<string, unknown>>;
 
 export interface JobSettings {
@@ -71,13 +75,13 @@ export interface JobSettings {
     'project' | 'queue' | 'priority' | 'isolation' | 'access' | 'resources' | 'constraints'
   >;
   readonly images: 'use' | 'ignore';
-  /** For jobs without an image. */
+  /** The image for jobs that specify none. */
   readonly defaultImage: string | null;
   /** What happens to a job that no known runner fits. */
   readonly infeasible: 'wait' | 'refuse';
 }
 
-/** @returns its digest */
+/** Stores a record as a blob that is kept for the pipeline, and returns its digest. */
 export async function storeRecord(client: QuorateClient, project: string | undefined, record: object): Promise<string> {
   const bytes = Buffer.from(JSON.stringify({ version: VERSION, ...record }));
   if (bytes.length > LIMITS.pipelineRecordBytes) throw tooLarge();
@@ -96,7 +100,10 @@ export async function keep(
   return await names.set({ space: PIPELINE_SPACE, project, name: digest, digest, content, ttl: RETENTION });
 }
 
-/** @throws Rejection `gone`, `wrongVersion` or `tooLarge` */
+/**
+ * Reads a record that `storeRecord` has stored.
+ * @throws Rejection `gone`, `wrongVersion` or `tooLarge`
+ */
 export async function readRecord<Stored extends object>(client: QuorateClient, digest: string): Promise<Stored> {
   const { hash } = parseName(digest);
   const chunks = download(hash, (offset) => client.blobs.get(hash, { offset }).catch(throwGone));
@@ -113,7 +120,10 @@ function throwGone(error: unknown): never {
   throw new Rejection('gone', `${why}: cancel the pipeline if it still runs, and start a new one`);
 }
 
-/** Parsing cannot be interrupted, so the limit on the memory of a node's thread would come too late. */
+/**
+ * Returns the error for an oversized record. The size is checked first because parsing cannot be interrupted, so the
+ * memory limit of a node's thread would come too late.
+ */
 function tooLarge(): Rejection {
   return new Rejection('tooLarge', `the plan has more than ${LIMITS.pipelineRecordBytes} bytes (pipelineRecordBytes)`);
 }

@@ -7,9 +7,9 @@ import type { RecordedSources, RunRecord } from './record.ts';
 /** What child pipelines need from the machine that follows the pipeline. */
 export interface LocalSources {
   readonly others: OtherSources;
-  /** For `compare_to`. */
+  /** Returns the paths that changed since a ref, for `compare_to`. */
   readonly changesSince: (ref: string) => Promise<readonly string[] | null>;
-  /** The project variables, for rules: the record does not contain private values. */
+  /** The project variables, which rules need because the record does not contain private values. */
   readonly variables: readonly Variable[];
   readonly onUnknownValue?: PlanRequest['onUnknownValue'];
 }
@@ -17,10 +17,13 @@ export interface LocalSources {
 // The cluster evaluates child pipelines, but it has neither the user's clone nor the user's credentials. So the
 // command line evaluates the children that are known in advance, and stores what they have read with the pipeline.
 
-/** Only the user's machine has what a child pipeline needs. It is no `Rejection`: the trigger job must not fail. */
+/**
+ * The error for a child pipeline that needs something that only the user's machine has. It is not a `Rejection`,
+ * because the trigger job must not fail.
+ */
 export class NotRecorded extends Error {
   override readonly name = 'NotRecorded';
-  /** Such as "the project group/templates". */
+  /** The missing source, such as "the project group/templates". */
   readonly what: string;
 
   constructor(what: string) {
@@ -31,7 +34,10 @@ export class NotRecorded extends Error {
 
 type Question = readonly (string | null)[];
 type Sources = Pick<PlanRequest, 'others' | 'changes'>;
-/** @param read gets the answer from the real sources. It returns what JSON can represent */
+/**
+ * Answers a question about the sources. `read` gets the answer from the real sources, and returns a value that JSON can
+ * represent.
+ */
 type Ask = <Answer>(question: Question, what: string, read: (sources: Sources) => Promise<Answer>) => Promise<Answer>;
 
 /** Passes all calls on to `real`, and adds their results to `recorded`. */
@@ -47,8 +53,8 @@ export function recordSources(real: Sources): Sources & { readonly recorded: Rec
 }
 
 /**
- * What child pipelines get without the user's machine. For everything else, planning a child throws `NotRecorded`.
- * That includes the values of the private variables from `--variables-file`.
+ * Returns the sources that child pipelines get without the user's machine. If a child needs anything else, planning it
+ * throws `NotRecorded`. That includes the values of the private variables from `--variables-file`.
  */
 export function recordedSourcesOf({ recorded = {}, secrets }: Pick<RunRecord, 'recorded' | 'secrets'>): LocalSources {
   const { others, changes } = sourcesOf(async <Answer>(question: Question, what: string) => {
@@ -62,7 +68,10 @@ export function recordedSourcesOf({ recorded = {}, secrets }: Pick<RunRecord, 'r
   return { others, changesSince: changes, variables: [], onUnknownValue };
 }
 
-/** What was recorded, so that all children see the same files, and `real` for everything else. */
+/**
+ * Returns sources that answer from the record where they can, so that all children see the same files, and otherwise
+ * from `real`.
+ */
 export function recordedOr({ recorded = {} }: Pick<RunRecord, 'recorded'>, real: Sources): Sources {
   return sourcesOf(async (question, _, read) => {
     const answer = recorded[JSON.stringify(question)];

@@ -2,29 +2,32 @@ import { assert } from '../../../../src/base/errors.ts';
 import { levelHas } from '../../../../src/base/features.ts';
 import type { Plan, PlannedJob } from '../plan/plan.ts';
 
-/** GitLab's rules for when a job starts and how a pipeline ends. */
+// This module implements GitLab's rules for when a job starts and how a pipeline ends.
 
 /**
- * `blocked`: it waits for other jobs. `ready`: it is to be submitted now. `manual`: it waits to be played. `running`
- * includes waiting in the cluster.
+ * The status of a job or pipeline. A `blocked` job waits for other jobs, a `ready` one is to be submitted now, and a
+ * `manual` one waits to be played. `running` includes waiting in the cluster.
  */
 export type Status = 'blocked' | 'ready' | 'manual' | 'running' | 'success' | 'failed' | 'canceled' | 'skipped';
 
 export interface Outcome {
   readonly status: Status;
-  /** Others continue although it failed, or although it waits to be played. */
+  /** Whether other jobs continue even if this one fails or waits to be played. */
   readonly optional: boolean;
 }
 
-/** A leader of version 0.4 ignores `skipsEarly`, and would not start a job that a newer command expects to start. */
+/**
+ * Removes `skipsEarly` from a plan if the level lacks it. A leader of version 0.4 ignores the field, and would not
+ * start a job that a newer command expects to start.
+ */
 export function planForLevel(plan: Plan, level: number): Plan {
   return levelHas(level, 'earlySkips') ? plan : { ...plan, skipsEarly: undefined };
 }
 
 /**
- * The outcome of each job by its name.
- * @param submitted that of a job which is in the cluster, or null
- * @param isPlayed whether a manual job is due like any other
+ * Returns the outcome of each job by its name.
+ * @param submitted returns the outcome of a job that is in the cluster, or null for any other
+ * @param isPlayed returns whether a manual job was played, and so is due like any other
  */
 export function outcomesOf(
   plan: Plan,
@@ -37,13 +40,11 @@ export function outcomesOf(
     outcomes.getOrInsertComputed(name, () => {
       const job = named.get(name);
       assert(job !== undefined, 'a plan has all jobs that are needed');
-      const before = (): Status =>
-        job.needs === null
-          ? earlier
-          : ofNeeds(
-              plan,
-              job.needs.map((one) => outcomeOf(one, earlier)),
-            );
+      const before = (): Status => {
+        if (job.needs === null) return earlier;
+        const needed = job.needs.map((need) => outcomeOf(need, earlier));
+        return statusOfNeeds(plan, needed);
+      };
       const known = submitted(job);
       if (known !== null) return known;
       const status = statusAfter(job, before());
@@ -57,8 +58,8 @@ export function outcomesOf(
 }
 
 /**
- * The names of the jobs in the order in which they start if all take equally long.
- * @param endOf the outcome of a job that is due; null: it does not start
+ * Returns the names of the jobs in the rounds in which they start if all take equally long.
+ * @param endOf returns the outcome of a job that is due, or null if it does not start
  */
 export function startOrder(
   plan: Plan,
@@ -81,7 +82,7 @@ export function startOrder(
   }
 }
 
-/** The status of several jobs together, such as a pipeline. */
+/** Returns the combined status of several jobs, such as those of a pipeline. */
 export function combine(outcomes: Iterable<Outcome>): Status {
   const all = new Set(Iterator.from(outcomes).map(effectOf));
   if (all.has('ready')) return 'running';
@@ -99,8 +100,10 @@ function effectOf({ status, optional }: Outcome): Status {
   return status === 'failed' || status === 'canceled' ? 'success' : status;
 }
 
-/** Unlike in a stage, one job that did not run is enough to count as skipped. */
-function ofNeeds({ skipsEarly }: Plan, needs: readonly Outcome[]): Status {
+/**
+ * Returns the combined status of the needs of a job. Unlike in a stage, one job that did not run makes it `skipped`.
+ */
+function statusOfNeeds({ skipsEarly }: Plan, needs: readonly Outcome[]): Status {
   const status = combine(needs);
   const isDecided = skipsEarly === true || hasEnded(status);
   return isDecided && needs.some((need) => effectOf(need) === 'skipped') ? 'skipped' : status;

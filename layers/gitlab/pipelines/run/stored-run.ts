@@ -30,7 +30,10 @@ export class StoredRun {
     this.#group = group;
   }
 
-  /** @throws Rejection `notFound` if the group is no pipeline, `gone` if its jobs were purged */
+  /**
+   * Reads a run and all its jobs from the cluster.
+   * @throws Rejection `notFound` if the group is not a pipeline, `gone` if its jobs were purged
+   */
   static async open(client: QuorateClient, id: string): Promise<StoredRun> {
     const group = await client.groups.get(id);
     const digest = group.labels[LABELS.record];
@@ -48,7 +51,10 @@ export class StoredRun {
     return this.#decisions;
   }
 
-  /** @param proposed yields the state that it would have with these decisions, which also reopen its group */
+  /**
+   * Computes the state of the run from what was last read.
+   * @param proposed decisions to assume instead of the stored ones. The group then counts as reopened.
+   */
   state(proposed?: Decisions): PipelineState {
     const isStopped = proposed === undefined && this.#group.state !== 'open';
     return stateOf(this.record, { submitted: this.#submitted, decisions: proposed ?? this.#decisions, isStopped });
@@ -103,7 +109,10 @@ export class StoredRun {
     });
   }
 
-  /** No further job can start afterwards. @param how `cancel` also ends those that were submitted */
+  /**
+   * Ends the run, so that no further job can start.
+   * @param how `cancel` also ends the jobs that were submitted
+   */
   async end(how: 'close' | 'cancel'): Promise<void> {
     const { id, project, state } = this.#group;
     if (state !== 'finished') await this.client.groups[how](id);

@@ -10,8 +10,8 @@ import { stopPipeline } from './stop-pipeline.ts';
 import { StoredRun } from './stored-run.ts';
 
 /**
- * Like a new push in GitLab, it cancels the interruptible work of running pipelines that came from the same
- * working copy and ref with other files. A failure is only reported, because the new pipeline can run regardless.
+ * Cancels the interruptible work of running pipelines that came from the same working copy and ref with other files, as
+ * a new push does in GitLab. A failure is only reported, because the new pipeline can run regardless.
  */
 export async function cancelSuperseded(
   { client, group, record }: StoredRun,
@@ -35,7 +35,7 @@ export async function cancelSuperseded(
   }
 }
 
-/** Returns groups among which are those of the running pipelines with the same origin. */
+/** Returns a list of groups that includes those of the running pipelines with the same origin. */
 async function findRivals(
   client: QuorateClient,
   { project, labels }: GroupView,
@@ -45,9 +45,9 @@ async function findRivals(
   // Pipelines that a command advances exist only as groups.
   const { items: newest } = await client.groups.list({ limit });
   if (controller === 'command') return newest;
-  // In a busy cluster, the newest groups are those of an hour or two.
+  // In a busy cluster, the newest groups cover only an hour or two.
   const running = await client.pipelines.list({ project, origin: labels[LABELS.origin], status: ['running'], limit });
-  const older = running.items.filter((one) => !newest.some(({ id }) => id === one.id));
+  const older = running.items.filter((pipeline) => !newest.some(({ id }) => id === pipeline.id));
   return [...newest, ...(await Promise.all(older.map(({ id }) => client.groups.get(id))))];
 }
 
@@ -60,13 +60,13 @@ function isRunning({ state, counts }: GroupView): boolean {
   return state === 'open' && (isAboutToStart || counts.waiting + counts.queued + counts.assigned + counts.running > 0);
 }
 
-/** @throws the error if it is a bug */
+/** Returns the message of a client error or rejection. Any other error is a bug, and is rethrown. */
 function reasonOf(error: unknown): string {
   if (isClientError(error) || error instanceof Rejection) return error.message;
   throw error;
 }
 
-/** @returns whether it has cancelled anything */
+/** Cancels as much of a run as its `on_new_commit` allows, and returns whether anything was cancelled. */
 async function interrupt(run: StoredRun): Promise<boolean> {
   const jobs = allJobs(run.state());
   switch (run.record.plan.onNewCommit) {

@@ -6,16 +6,16 @@ import type { Variables, Variable } from '../../rules/job/variables.ts';
 /** The condition of an `if`. Like GitLab, it compares values without expanding the references in them. */
 export type Expression = (variables: Variables) => boolean;
 
-/** A `Variable` stands for a value that only a secret of the cluster has. */
+/** A value in an expression. A `Variable` stands for a value that only a secret of the cluster has. */
 type Value = string | boolean | null | RE2JS | Variable;
 type Term = (variables: Variables) => Value;
 
 const MAX_TOKENS = 200;
-/** GitLab accepts neither `${NAME}` nor a pattern of one character. */
+/** Matches one token. GitLab accepts neither `${NAME}` nor a pattern of one character. */
 const TOKEN = /\s*(\$\w+|"[^"\n]*"|'[^'\n]*'|\/(?:[^/]|\\\/)+[^\\]\/[ismU]*|null|true|false|[=!][=~]|&&|\|\||[()!])/gy;
 const CONSTANTS: Readonly<Record<string, Value>> = { null: null, true: true, false: false };
 
-/** From the lowest precedence to the highest. */
+/** The binary operators, from the lowest precedence to the highest. */
 const OPERATORS: readonly Readonly<Record<string, (left: Value, right: () => Value) => Value>>[] = [
   { '||': (left, right) => (isSet(left) ? left : right()) },
   { '&&': (left, right) => (isSet(left) ? right() : left) },
@@ -27,7 +27,7 @@ const OPERATORS: readonly Readonly<Record<string, (left: Value, right: () => Val
   },
 ];
 
-/** An expression needs the value of a variable that is in a secret. */
+/** The error for an expression that needs the value of a variable that is in a secret. */
 export class UnknownValue extends Rejection {
   readonly variable: Variable;
 
@@ -40,7 +40,10 @@ export class UnknownValue extends Rejection {
   }
 }
 
-/** @throws Rejection `invalidRequest` */
+/**
+ * Compiles the condition of an `if`.
+ * @throws Rejection `invalidRequest`
+ */
 export function parseExpression(text: string): Expression {
   const tokens = tokenize(text);
   const term = parseOperation(tokens, 0);
@@ -48,7 +51,7 @@ export function parseExpression(text: string): Expression {
   return (variables) => isTrue(term(variables));
 }
 
-/** Compiles `/pattern/flags`. Null: the text has another form, or RE2 rejects the pattern. */
+/** Compiles `/pattern/flags`. Returns null if the text has another form, or if RE2 rejects the pattern. */
 export function parsePattern(text: string): RE2JS | null {
   const [, source, flags] = /^\/(.*)\/([ismU]*)$/.exec(text) ?? [];
   if (source === undefined) return null;
@@ -118,7 +121,10 @@ function valueOf(variable: Variable | undefined): Value {
   return variable?.stored ? variable : (variable?.value ?? null);
 }
 
-/** @throws UnknownValue, because a guess could start a job that the rule is meant to prevent */
+/**
+ * Returns the value unless it is in a secret.
+ * @throws UnknownValue otherwise, because a guess could start a job that the rule is meant to prevent
+ */
 function known(value: Value): Value {
   if (value === null || typeof value !== 'object' || value instanceof RE2JS) return value;
   throw new UnknownValue(value);
@@ -129,12 +135,15 @@ function equals(left: Value, right: Value): boolean {
   return hasEmpty ? left === right : known(left) === known(right);
 }
 
-/** `&&` and `||` are those of Ruby, for which an empty string is true. They return one of their operands. */
+/**
+ * Returns whether a value is true for `&&` and `||`. These work as in Ruby: an empty string is true, and they return
+ * one of their operands.
+ */
 function isSet(value: Value): boolean {
   return value !== null && value !== false;
 }
 
-/** For `!` and for the whole condition, a blank string is false. */
+/** Returns whether a value is true for `!` and for the whole condition, where a blank string is false. */
 function isTrue(value: Value): boolean {
   return typeof value === 'string' ? value.trim() !== '' : Boolean(value);
 }

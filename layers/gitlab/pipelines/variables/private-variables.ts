@@ -6,18 +6,22 @@ import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { placeOf, storedAt } from '../../rules/job/stored-values.ts';
 import type { Variable } from '../../rules/job/variables.ts';
 
-/** The number of secrets is limited, so the private variables of one environment scope share them. */
+// The number of secrets is limited, so the private variables of one environment scope share them.
 
 /** The first line of each secret. The cluster refuses one without a line that is long enough to be masked. */
 const HEADING = 'private variables of a pipeline';
 const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;
 
+/** Variables whose private values were replaced by references, and the contents of the secrets that they refer to. */
 export interface Concealed {
   readonly variables: readonly Variable[];
   readonly secrets: ReadonlyMap<string, string>;
 }
 
-/** @throws Rejection `tooLarge` */
+/**
+ * Moves the values of private variables into new secrets, and leaves references in their place.
+ * @throws Rejection `tooLarge`
+ */
 export function concealPrivate(given: readonly Variable[]): Concealed {
   const secrets = new Map<string, string>();
   const lastOfScope = new Map<string | undefined, string>();
@@ -39,7 +43,7 @@ export function concealPrivate(given: readonly Variable[]): Concealed {
   return { variables, secrets };
 }
 
-/** The variable for a secret that already exists in the project of the cluster. */
+/** Returns the variable for a secret that already exists in the project of the cluster. */
 export function variableOfSecret(name: string): Variable {
   return { key: name, value: name, private: true, stored: true };
 }
@@ -49,11 +53,13 @@ export function revealPrivate(concealed: readonly Variable[], known: readonly Va
   return concealed.map((variable) => {
     if (!variable.private || placeOf(variable).lines === null) return variable;
     const { key, scope } = variable;
-    return known.findLast((one) => one.private && one.key === key && one.scope === scope) ?? variable;
+    return (
+      known.findLast((candidate) => candidate.private && candidate.key === key && candidate.scope === scope) ?? variable
+    );
   });
 }
 
-/** Also deletes the secrets of abandoned pipelines that have expired. */
+/** Stores the secrets of a pipeline, and deletes the expired secrets of abandoned pipelines. */
 export async function storeSecrets(client: QuorateClient, project: string, { secrets }: Concealed): Promise<void> {
   if (secrets.size === 0) return;
   const all = await client.secrets.list({ project }).catch(ignoreDenied);
@@ -66,7 +72,10 @@ export async function storeSecrets(client: QuorateClient, project: string, { sec
   for (const [name, value] of secrets) await client.secrets.set({ project, name }, value);
 }
 
-/** Deletes only secrets of pipelines. Without the right to do that, they stay until they have expired. */
+/**
+ * Deletes those of the named secrets that belong to pipelines. If the token may not do that, they stay until they have
+ * expired.
+ */
 export async function deleteSecrets(client: QuorateClient, project: string, names: readonly string[]): Promise<void> {
   for (const name of names)
     if (OWN_SECRET.test(name)) await client.secrets.delete({ project, name }).catch(ignoreDenied);

@@ -9,10 +9,11 @@ import { ALL_ENVIRONMENTS } from '../../rules/pipelines/pipeline-settings.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { yamlDocument } from '../../../../node/client/yaml-document.ts';
 
-// The variables of a project, from files or stored settings. Messages never quote the files, which contain secrets.
+// This module reads the variables of a project from files or stored settings. Its messages never quote the files, which
+// contain secrets.
 
 export interface ProjectVariable extends Variable {
-  /** Only pipelines of protected refs get it. */
+  /** Whether only pipelines of protected refs get the variable. */
   readonly protected?: true;
 }
 
@@ -26,7 +27,7 @@ const key = z.string().regex(/^\w+$/, NAME_RULE);
 const flag = z.union([z.boolean(), z.stringbool()]).nullish();
 const attributes = { masked: flag, hidden: flag, protected: flag, raw: flag };
 
-/** As GitLab's API and `glab variable export` write it. */
+/** A variable as GitLab's API and `glab variable export` write it. */
 const exported = z.object({
   key,
   value: z.string('is missing: GitLab does not export hidden variables, so add the value or remove the entry'),
@@ -35,7 +36,7 @@ const exported = z.object({
   ...attributes,
 });
 
-/** As gitlab-ci-local reads it: `values` has one value for each environment scope. */
+/** A variable as gitlab-ci-local reads it. `values` has one value for each environment scope. */
 const described = z.strictObject({
   value: z.string().optional(),
   values: z.record(z.string(), z.string()).optional(),
@@ -47,7 +48,10 @@ const byName = z.record(key, z.union([z.string(), described], 'must be a value, 
 const ASSIGNMENT = /^[ \t]*(?:export[ \t]+)?\w+[ \t]*=[ \t]*(?:"[^"]*"|'[^']*'|(?![ \t"'])).*$/gm;
 const HAS_CONTENT = /^\s*[^#\s]/;
 
-/** Reads dotenv, a map in YAML or JSON, or an export of GitLab. @throws UsageError */
+/**
+ * Parses dotenv, a map in YAML or JSON, or an export of GitLab.
+ * @throws UsageError
+ */
 export function parseVariablesFile(written: string, file: string): readonly ProjectVariable[] {
   const text = written.replaceAll(/\r\n?/g, '\n');
   const first = text.split('\n').find((line) => HAS_CONTENT.test(line));
@@ -64,7 +68,7 @@ export function parseVariablesFile(written: string, file: string): readonly Proj
 }
 
 function parseDotenv(text: string, file: string): readonly Variable[] {
-  // Node skips what it does not understand.
+  // Node's `parseEnv` skips what it does not understand, so such lines are rejected first.
   const rest = text.replaceAll(ASSIGNMENT, (found) => found.replaceAll(/./g, '')).split('\n');
   const wrong = rest.findIndex((line) => HAS_CONTENT.test(line));
   if (wrong !== -1) throw new UsageError(`${file}:${wrong + 1}: expected KEY=VALUE, with all quotes closed`);
@@ -104,7 +108,10 @@ function check<Value>(schema: z.ZodType<Value>, data: unknown, file: string): Va
   throw new UsageError(`${file}: ${z.core.toDotPath(issue.path)}: ${message}`);
 }
 
-/** GitLab cannot mask values of several lines, such as keys, so files and protected variables count as private too. */
+/**
+ * Converts an entry of a file to a variable. GitLab cannot mask values of several lines, such as keys, so files and
+ * protected variables count as private too.
+ */
 function toVariable(entry: z.infer<typeof exported>, file: string): ProjectVariable {
   if ((entry.masked || entry.hidden) && entry.value !== '' && maskedLines(entry.value).length === 0) {
     throw new UsageError(
@@ -124,7 +131,7 @@ function toVariable(entry: z.infer<typeof exported>, file: string): ProjectVaria
   };
 }
 
-/** The variables in the settings that the cluster stores for a project. Private ones refer to their secrets. */
+/** Returns the variables in the settings that the cluster stores for a project. Private ones refer to their secrets. */
 export function variablesOfSettings({
   variables,
 }: Pick<PipelineSettingsView, 'variables'>): readonly ProjectVariable[] {
@@ -141,16 +148,18 @@ export function variablesOfSettings({
   });
 }
 
-/** Of variables with the same key and scope, the last one counts. */
+/**
+ * Converts variables for a change of the stored settings. If several have the same key and scope, the last one counts.
+ */
 export function variablesToStore(given: readonly ProjectVariable[]): PipelineSettingsChange['setVariables'] {
-  const last = new Map(given.map((one) => [JSON.stringify([one.key, one.scope]), one]));
-  return [...last.values()].map((one) => ({
-    key: one.key,
-    value: one.value,
-    scope: one.scope ?? ALL_ENVIRONMENTS,
-    private: one.private === true,
-    protected: one.protected === true,
-    file: one.file === true,
-    raw: one.raw === true,
+  const last = new Map(given.map((variable) => [JSON.stringify([variable.key, variable.scope]), variable]));
+  return [...last.values()].map((variable) => ({
+    key: variable.key,
+    value: variable.value,
+    scope: variable.scope ?? ALL_ENVIRONMENTS,
+    private: variable.private === true,
+    protected: variable.protected === true,
+    file: variable.file === true,
+    raw: variable.raw === true,
   }));
 }

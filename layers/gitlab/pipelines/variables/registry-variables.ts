@@ -5,11 +5,11 @@ import { PASSWORD } from '../../rules/job/cluster-registry.ts';
 import { type GivenVariables, type Variable, Variables } from '../../rules/job/variables.ts';
 
 const USER: Variable = { key: 'CI_REGISTRY_USER', value: 'gitlab-ci-token' };
-/** With its pipes and continued lines. */
+/** Matches one shell command with its pipes and continued lines. */
 const COMMAND = /(?:\\\n|(?!\|\|)[^\n;&])+/g;
 const LOGIN = /\b(?:docker|podman|buildah|skopeo) login\b/;
 
-/** Predefines where the images of a repository are in this project of the cluster. */
+/** Adds the predefined variables that say where the images of a repository are in this project of the cluster. */
 export function withRegistry(given: GivenVariables, project: string = DEFAULT_NAME): GivenVariables {
   const written = new Variables(given.predefined).expand('$CI_PROJECT_PATH');
   const path = written.split('/').map(toNamePart);
@@ -24,21 +24,28 @@ export function withRegistry(given: GivenVariables, project: string = DEFAULT_NA
   return { ...given, predefined };
 }
 
-/** A repository without a remote has the name of its folder, which may contain anything. */
+/**
+ * Converts a text to a valid part of an image name. A repository without a remote has the name of its folder, which may
+ * contain anything.
+ */
 function toNamePart(text: string): string {
   const separated = text.toLowerCase().replaceAll(/[^a-z0-9]+/g, (run) => (/^(?:\.|__?|-+)$/.test(run) ? run : '-'));
   return /[a-z0-9](?:.*[a-z0-9])?/.exec(separated)?.[0] ?? 'unnamed';
 }
 
-/** Adds what only a starting job gets. Its token is not the password for a registry that the user has named. */
+/**
+ * Adds the credentials for the cluster's registry, which only a starting job gets. They are left out if the user has
+ * named another registry, for which the job's token is not the password.
+ */
 export function withCredentials(variables: Variables): Variables {
   const login = variables.expand('$CI_REGISTRY') === REGISTRY_PLACEHOLDER ? [USER, PASSWORD] : [];
   return new Variables([...login, ...variables]);
 }
 
 /**
- * Older files log in with `CI_JOB_TOKEN`. Scripts also send that variable to GitLab and build it into images, so it stays
- * unset, and only a login to `$CI_REGISTRY` gets the password in its place.
+ * Rewrites each login to `$CI_REGISTRY` so that it uses the registry password in place of `CI_JOB_TOKEN`, with which
+ * older files log in. That variable itself stays unset, because scripts also send it to GitLab and build it into
+ * images.
  */
 export function withRegistryLogin(script: string): string {
   return script.replaceAll(COMMAND, (command) =>

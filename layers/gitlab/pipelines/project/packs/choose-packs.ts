@@ -1,7 +1,10 @@
 import type { StoredPack } from './pack-catalog.ts';
 import type { PackedObject } from './pack-index.ts';
 
-/** Git searches all packs for an object, and packs a repository again by itself above 50. */
+/**
+ * The maximum number of stored packs that a repository reuses. Git searches all packs for an object, and repacks a
+ * repository by itself when it has more than 50.
+ */
 export const REUSED_PACKS = 24;
 
 export interface Candidate {
@@ -13,7 +16,7 @@ export interface Candidate {
 
 export interface Choice {
   readonly reused: readonly Candidate[];
-  /** Packs that could be used, but are no longer worth it. */
+  /** The packs that could be used, but are no longer worth it. */
   readonly obsolete: readonly Candidate[];
   /** The wanted objects that no reused pack has. */
   readonly remaining: ReadonlySet<string>;
@@ -35,10 +38,10 @@ export function chooseStoredPacks(candidates: readonly Candidate[], wanted: Read
 
   const remaining = new Set(wanted);
   for (const { objects } of reused) for (const { id } of objects) remaining.delete(id);
-  return { reused, obsolete: allowed.filter((one) => !reused.includes(one)), remaining };
+  return { reused, obsolete: allowed.filter((candidate) => !reused.includes(candidate)), remaining };
 }
 
-/** At least half of each pack must be needed, so a repository has at most twice the size of a new clone. */
+/** Keeps the packs of which at least half is needed, so that a repository has at most twice the size of a new clone. */
 function withoutWasteful(largestFirst: readonly Candidate[], wanted: ReadonlySet<string>): readonly Candidate[] {
   const needed = new Set(wanted);
   const useful: Candidate[] = [];
@@ -52,8 +55,9 @@ function withoutWasteful(largestFirst: readonly Candidate[], wanted: ReadonlySet
 }
 
 /**
- * The objects of the omitted packs are packed again together. Beyond the limit, a pack is omitted only if that at
- * least doubles its size, so that each object is uploaded a logarithmic number of times.
+ * Drops the smallest packs, whose objects are then packed again together. Once the number is within the limit, a
+ * further pack is dropped only if merging at least doubles its size, so that each object is uploaded a logarithmic
+ * number of times.
  */
 function withoutSmallest(largestFirst: readonly Candidate[]): readonly Candidate[] {
   let mergedBytes = 0;

@@ -10,19 +10,19 @@ import { formatName, parseName } from '../../../../../src/content/cas/digest.ts'
 import { CACHE_SPACE, CACHE_TTL, PROTECTED_SUFFIX } from '../../../../../src/content/content-name.ts';
 import { putBlob, readBlob } from '../../../../../node/client/stored-content.ts';
 
-/** The packs of one list. Those that were used longest ago are forgotten. */
+/** The maximum number of packs in one list. The least recently used ones are forgotten. */
 const LISTED_PACKS = 64;
-/** Several times the size of a full list. */
+/** The size above which a list is ignored. It is several times that of a full list. */
 const LIST_BYTES = 256 * 1024;
 
 const gitHash = z.string().regex(/^[\da-f]{40,64}$/);
 const digest = z.object({ function: z.literal('sha256'), hash: z.hash('sha256'), size: z.int().positive() });
 const storedPack = z.object({
-  /** Its files are `pack-NAME.pack` and `pack-NAME.idx`. */
+  /** The NAME in the files `pack-NAME.pack` and `pack-NAME.idx`. */
   name: gitHash,
   pack: digest,
   index: digest,
-  /** The history of each of these commits has all objects of the pack. */
+  /** Commits that each have all objects of the pack in their history. */
   tips: z.array(gitHash).readonly(),
 });
 const packList = z.object({ version: z.literal(1), packs: z.array(storedPack).max(LISTED_PACKS) });
@@ -30,7 +30,7 @@ const packList = z.object({ version: z.literal(1), packs: z.array(storedPack).ma
 export type StoredPack = z.infer<typeof storedPack>;
 
 export interface PackCatalogOptions {
-  /** Undefined: the project of the token. */
+  /** The project, or undefined for that of the token. */
   readonly project: string | undefined;
   readonly clusterLevel: number;
 }
@@ -41,8 +41,8 @@ export interface PackCatalogOptions {
  * here is an error.
  *
  * Git trusts the index of a pack, so write access to a list allows forging the history that jobs see. A list is
- * therefore stored as a protected cache, which the jobs of unprotected refs cannot change. A cluster whose level does not
- * protect caches has no lists.
+ * therefore stored as a protected cache, which the jobs of unprotected refs cannot change. A cluster whose level does
+ * not protect caches has no lists.
  */
 export class PackCatalog {
   readonly #client: QuorateClient;
@@ -57,18 +57,18 @@ export class PackCatalog {
     this.#call = call;
   }
 
-  /** The packs that the cluster still has, the most recently used first. */
+  /** Returns the listed packs that the cluster still has, the most recently used first. */
   async list(key: string): Promise<readonly StoredPack[]> {
     if (!this.#isProtected) return [];
     return (await this.#list(key).catch(nullIfFailed)) ?? [];
   }
 
-  /** @returns null if the cluster cannot provide it */
+  /** Reads the index of a pack. Returns null if the cluster cannot provide it. */
   readIndex({ index }: StoredPack): Promise<Uint8Array | null> {
     return readBlob(this.#client, index, this.#call).catch(nullIfFailed);
   }
 
-  /** Of two pipelines that start at the same time, the later one replaces the list of the other. */
+  /** Replaces a list. If two pipelines start at the same time, the later one overwrites the list of the other. */
   async save(key: string, packs: readonly StoredPack[]): Promise<void> {
     if (!this.#isProtected) return;
     const list: z.infer<typeof packList> = { version: 1, packs: packs.slice(0, LISTED_PACKS) };
@@ -87,7 +87,7 @@ export class PackCatalog {
     const bytes = await readBlob(this.#client, parseName(found.digest), this.#call);
     const packs = packList.safeParse(parseJsonOrNull(Buffer.from(bytes).toString())).data?.packs ?? [];
     const blobsOf = ({ pack, index }: StoredPack): string[] => [formatName(pack), formatName(index)];
-    // The question also counts as a use of the blobs, which delays their eviction.
+    // Asking for missing blobs also counts as a use of the others, which delays their eviction.
     const missing = new Set(await this.#client.blobs.missing(packs.flatMap(blobsOf), this.#call));
     return packs.filter((pack) => !blobsOf(pack).some((name) => missing.has(name)));
   }

@@ -4,11 +4,11 @@ import { type Candidate, chooseStoredPacks } from './choose-packs.ts';
 import type { PackCatalog, StoredPack } from './pack-catalog.ts';
 import { readPackIndex } from './pack-index.ts';
 
-/** Uploading this much again costs less than the work to avoid it. */
+/** The size below which uploading objects again costs less than the work to avoid it. */
 const SMALL_PACK_BYTES = 128 * 1024;
-/** The most recent commits, among which the tips of stored packs are searched. */
+/** The number of recent commits among which the tips of stored packs are searched. */
 const SEARCHED_COMMITS = 5000;
-/** Many new objects are divided at these distances from the commit, in first parents. */
+/** The distances from the commit, in first parents, at which a large set of new objects is divided. */
 const LAYER_DISTANCES = [1, 16, 256];
 const INDEXES_AT_ONCE = 8;
 
@@ -18,10 +18,10 @@ export interface PackRequest {
   /** A repository with the refs and the shallow commits for jobs. It borrows its objects from the source. */
   readonly copy: string;
   readonly commit: string;
-  /** 0: all commits, with all branches and tags. */
+  /** The number of commits. 0 stands for all commits, with all branches and tags. */
   readonly depth: number;
   readonly catalog: Pick<PackCatalog, 'list' | 'readIndex'>;
-  /** Selects the list in the catalog. */
+  /** The key of the list in the catalog. */
   readonly key: string;
 }
 
@@ -41,7 +41,7 @@ type ObjectList = ReadonlyMap<string, string>;
 
 interface Layer {
   readonly objects: ObjectList;
-  /** A commit whose history has all these objects. Null: there is none. */
+  /** A commit whose history has all these objects, or null if there is none. */
   readonly tip: string | null;
 }
 
@@ -142,7 +142,7 @@ async function ancestryOf({ source, commit }: PackRequest): Promise<Ancestry> {
   return { commits: new Set(firstParentOf.keys()), firstParents };
 }
 
-/** The bytes that the objects take in the user's repository. */
+/** Returns the number of bytes that the objects occupy in the user's repository. */
 async function storedSize(copy: string, objects: ObjectList): Promise<number> {
   if (objects.size === 0) return 0;
   const sizes = await plainGit(
@@ -156,7 +156,10 @@ async function storedSize(copy: string, objects: ObjectList): Promise<number> {
     .reduce((sum, size) => sum + Number(size), 0);
 }
 
-/** With one thread, the same objects give the same pack. @returns its name, or null if there are no objects */
+/**
+ * Writes a pack, with one thread so that the same objects give the same pack.
+ * @returns the name of the pack, or null if there are no objects
+ */
 async function writePack(copy: string, objects: ObjectList): Promise<string | null> {
   if (objects.size === 0) return null;
   const command = [

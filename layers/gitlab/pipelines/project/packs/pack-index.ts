@@ -11,7 +11,7 @@ const LARGE = 2 ** 31;
 
 export interface PackedObject {
   readonly id: string;
-  /** The space that it takes in the pack. */
+  /** The number of bytes that the object occupies in the pack. */
   readonly bytes: number;
 }
 
@@ -29,20 +29,20 @@ export function readPackIndex(bytes: Uint8Array, packBytes: number, idBytes: num
   const largeOffsetsStart = offsetsStart + count * OFFSET_BYTES;
   if (index.length < largeOffsetsStart) throw damaged();
 
-  const offsetOf = (at: number): number => {
-    const offset = index.readUInt32BE(offsetsStart + at * OFFSET_BYTES);
+  const offsetOf = (ordinal: number): number => {
+    const offset = index.readUInt32BE(offsetsStart + ordinal * OFFSET_BYTES);
     if (offset < LARGE) return offset;
     const position = largeOffsetsStart + (offset - LARGE) * LARGE_OFFSET_BYTES;
     if (index.length < position + LARGE_OFFSET_BYTES) throw damaged();
     return Number(index.readBigUInt64BE(position));
   };
-  const objects = Array.from({ length: count }, (_, at) => ({
-    id: index.toString('hex', IDS_START + at * idBytes, IDS_START + (at + 1) * idBytes),
-    offset: offsetOf(at),
+  const objects = Array.from({ length: count }, (_, ordinal) => ({
+    id: index.toString('hex', IDS_START + ordinal * idBytes, IDS_START + (ordinal + 1) * idBytes),
+    offset: offsetOf(ordinal),
   })).sort((a, b) => a.offset - b.offset);
   // A pack ends with its hash.
   const end = packBytes - idBytes;
-  return objects.map(({ id, offset }, at) => ({ id, bytes: (objects[at + 1]?.offset ?? end) - offset }));
+  return objects.map(({ id, offset }, ordinal) => ({ id, bytes: (objects[ordinal + 1]?.offset ?? end) - offset }));
 }
 
 function damaged(): Rejection {
