@@ -8,23 +8,23 @@ import type { JobSpec } from '../../../src/jobs/spec.ts';
 export interface GitlabConnection {
   readonly name: string;
   readonly url: string;
-  /** The certificates that its server is checked with, in PEM. Absent: those of the system. */
+  /** The certificates that verify the server, in PEM. By default, those of the system are used. */
   readonly ca?: string;
   /** The token of the runner, encrypted. `connector/runner-token.ts` has its format. */
   readonly sealed: string;
-  /** How many of its jobs the cluster has at the same time. */
+  /** The maximum number of the server's jobs in the cluster at the same time. */
   readonly maxJobs: number;
-  /** What all its jobs have in common, such as the project. */
+  /** The fields that all jobs of the server have in common, such as the project. */
   readonly template: Omit<JobSpec, 'command'>;
   /** The image of the jobs that name none. */
   readonly defaultImage?: string;
-  /** Its jobs may have privileged services. */
+  /** Whether the jobs of the server may have privileged services. */
   readonly privileged?: true;
-  /** Its jobs are submitted as this principal. */
+  /** The principal as which the jobs are submitted. */
   readonly owner: Principal;
-  /** Why it receives no jobs at the moment. */
+  /** The reason why the cluster currently receives no jobs from the server, if any. */
   readonly problem: string | null;
-  /** It was disconnected, and ends with its last job. */
+  /** Whether the server was disconnected. The connection then ends with its last job. */
   readonly closing?: true;
 }
 
@@ -36,19 +36,19 @@ export interface LogStart {
 /** A job of a GitLab server whose end has not been reported there. */
 export interface GitlabJob {
   readonly connection: string;
-  /** The id that GitLab gave it. */
+  /** The id of the job in GitLab. */
   readonly id: number;
-  /** The id that it has in the cluster. */
+  /** The id of the job in the cluster. */
   readonly job: JobId;
-  /** The project that it was submitted to. Null: it is not submitted yet. */
+  /** The project that the job was submitted to, or null if it is not submitted yet. */
   readonly project: string | null;
-  /** The names of the secrets that were created for it, and exist until GitLab knows its end. */
+  /** The names of the secrets that were created for the job. They exist until GitLab knows its end. */
   readonly secrets: readonly string[];
-  /** What is needed to continue, such as the token of the job, encrypted. */
+  /** The encrypted facts that are needed to continue with the job, such as its token. */
   readonly sealed: string;
   /**
-   * The attempt whose log GitLab is getting, and the byte of GitLab's log at which it begins: those of earlier attempts
-   * are before it. Absent: the first attempt, at the beginning.
+   * The attempt whose log GitLab is getting, and the byte of GitLab's log at which it begins, after the logs of earlier
+   * attempts. If this is absent, the first attempt begins at the start.
    */
   readonly log?: LogStart;
   readonly receivedAt: Timestamp;
@@ -60,7 +60,10 @@ export function gitlabJobKey({ connection, id }: Pick<GitlabJob, 'connection' | 
   return `${connection} ${id}`;
 }
 
-/** What the tokens are encrypted as. No secret of a user has these names, because no project begins with a blank. */
+/**
+ * Returns the name under which a runner token is encrypted. No secret of a user has this name or that of
+ * `jobFactsName`, because no project begins with a blank.
+ */
 export function runnerTokenName(connection: string): SecretName {
   return { project: ' gitlab-runner', name: connection };
 }

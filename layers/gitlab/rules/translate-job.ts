@@ -18,21 +18,23 @@ import { placeOf } from './job/stored-values.ts';
 import type { Variables } from './job/variables.ts';
 
 export interface Translation {
-  /** The caller adds the inputs, and where the job belongs. Fields that the cluster's level lacks are left out. */
+  /**
+   * The spec, without the fields that the cluster's level lacks. The caller adds the inputs, and where the job belongs.
+   */
   readonly spec: JobSpec;
   readonly settings: Settings;
-  /** For its inputs: where they must have the uploaded checkout. Absent: in `FOLDERS.checkout`. */
+  /** Where the job's inputs must have the uploaded checkout. Without this, it stays in `FOLDERS.checkout`. */
   readonly subtree?: { readonly path: string; readonly at: string };
-  /** Expands texts that everybody may read who may read the job. */
+  /** The variables for expanding texts that every reader of the job may see. */
   readonly names: Variables;
 }
 
-/** For keeping the artifacts after `after_script`. */
+/** The time that a cancelled job gets for keeping its artifacts after `after_script`. */
 const ARCHIVE_MS = 60_000;
 
 /**
- * The job of the cluster that does what gitlab-runner does.
- * @param template what the spec has in common with those of other jobs
+ * Translates a job of GitLab to a job of the cluster that does what gitlab-runner would do.
+ * @param template the fields that the spec has in common with those of other jobs
  * @throws Rejection when the cluster cannot run such a job
  */
 export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, level: number): Translation {
@@ -54,14 +56,18 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
     ...(whyUnprivileged === undefined ? [] : daemons.map(({ image }) => unprivilegedWarning(image, whyUnprivileged))),
     ...(isProtected ? ['CACHE_FALLBACK_KEY is ignored: it must not end with -protected'] : []),
   ];
-  const secrets = [...variables].filter((one) => one.private && !isJobToken(one)).map((one) => placeOf(one).secret);
+  const secrets = [...variables]
+    .filter((variable) => variable.private && !isJobToken(variable))
+    .map((variable) => placeOf(variable).secret);
   const graceMs = Math.min(settings.afterScriptTimeoutMs + ARCHIVE_MS, LIMITS.cancelGraceMaxMs);
   const spec: JobSpec = {
     ...template,
     ...containers.fields,
     // As with gitlab-runner, a service that does not start fails only a script that needs it.
     ...(services !== undefined &&
-      levelHas(level, 'spec.services.optional') && { services: services.map((one) => ({ ...one, optional: true })) }),
+      levelHas(level, 'spec.services.optional') && {
+        services: services.map((service) => ({ ...service, optional: true })),
+      }),
     command: ['sh', '-c', SHELL],
     ...(containers.hasHelper && { helper: helperOf(job) }),
     ...(project.isMounted && { buildsFolder: true }),

@@ -18,14 +18,18 @@ const MODES = new Map<string, JobCache['mode']>([
 ]);
 const ENDS = { on_success: 'succeeded', on_failure: 'failed', always: 'finished' } as const;
 
-/** @param fallbackKey is tried after those of each cache; empty: there is none @throws Rejection `invalidRequest` */
+/**
+ * Translates the caches of a job to caches of the cluster.
+ * @param fallbackKey the key to try after those of each cache, or an empty text for none
+ * @throws Rejection `invalidRequest`
+ */
 export function planCaches(
   { caches, cacheName }: CiJob,
   names: Variables,
   fallbackKey: string,
   level: number,
 ): readonly PlannedCache[] {
-  return caches.filter(selectsFiles).map((cache, at) => {
+  return caches.filter(selectsFiles).map((cache, index) => {
     const policy = names.expand(cache.policy);
     const mode = MODES.get(policy);
     if (mode === undefined) {
@@ -35,7 +39,7 @@ export function planCaches(
     const spec = {
       key: cacheName(names.expand(cache.key) || 'default', cache),
       fallback: fallbacks.filter((key) => key !== '').map((key) => cacheName(key, cache)),
-      path: `${FOLDERS.caches}/${at}`,
+      path: `${FOLDERS.caches}/${index}`,
       mode,
       on: ENDS[cache.when],
       ...(levelHas(level, 'spec.caches.keepTimes') && { keepTimes: true }),

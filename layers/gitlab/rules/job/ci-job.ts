@@ -5,15 +5,15 @@ import type { Variable } from './variables.ts';
  * Both kinds share one translation into a job of the cluster, so that they have the same result.
  */
 export interface CiJob {
-  /** Of equal keys, the last one counts. Private ones are stored in secrets. */
+  /** The variables, of which the last one with each key counts. Private ones are stored in secrets. */
   readonly variables: readonly Variable[];
   /** Values of private variables that may appear in names and keys, because GitLab does not mask them. */
   readonly unmasked: readonly Variable[];
-  /** The keys of those that its services get. Their values may contain private ones. */
+  /** The keys of the variables that the job's services get. Their values may contain private ones. */
   readonly publicKeys: readonly string[];
-  /** The variables that get an identity token of the cluster, with its audience. */
+  /** The audience of each identity token of the cluster, by the variable that gets the token. */
   readonly identities: Readonly<Record<string, string>>;
-  /** As `GROUP/PROJECT`. The project's folder is named after it. */
+  /** The path of the project, as `GROUP/PROJECT`. The project's folder is named after it. */
   readonly projectPath: string;
   readonly sources: Sources;
   readonly preGetSourcesScript: readonly string[];
@@ -23,37 +23,38 @@ export interface CiJob {
   readonly afterScript: readonly string[];
   /** Folders of the job's inputs with the artifacts of other jobs. Later ones override. */
   readonly dependencies: readonly string[];
-  /** By the folder of the job's outputs that gets their files. */
+  /** The files to keep, by the folder of the job's outputs that gets them. */
   readonly artifacts: ReadonlyMap<string, KeptFiles>;
   readonly caches: readonly Cache[];
-  /** The name in the cluster of the cache with an expanded key. No name may be the beginning of another one. */
+  /** Returns the name in the cluster of the cache with an expanded key. No name may be the beginning of another one. */
   readonly cacheName: (key: string, cache: Cache) => string;
   readonly image: Image | null;
   readonly services: readonly Service[];
-  /** Why the cluster has refused privileges for its Docker daemons, which then run without. */
+  /** The reason why the cluster has refused privileges for the job's Docker daemons, which then run without them. */
   readonly whyUnprivileged?: string | undefined;
-  /** The name under which the cluster finds an image, and the secret with the credentials for it. */
+  /** Returns the name under which the cluster finds an image, and the secret with the credentials for it. */
   readonly findImage: (name: string) => { readonly name: string; readonly credentials?: string };
-  /** Whether it sees its machine if it has no image. */
+  /** Whether the job sees its machine if it has no image. */
   readonly machine: 'shared' | 'isolated';
   readonly timeoutMs: number;
-  /** For the beginning of its log. */
+  /** The warnings to print at the beginning of the job's log. */
   readonly warnings: readonly string[];
 }
 
-/** `uploaded`: the inputs of the job have the checkout in `FOLDERS.checkout`. */
+/** Where a job gets its sources. With `uploaded`, its inputs have the checkout in `FOLDERS.checkout`. */
 export type Sources = { readonly kind: 'none' | 'uploaded' } | Repository;
 
+/** A git repository that the job fetches itself. */
 export interface Repository {
   readonly kind: 'repository';
-  /** Without credentials. */
+  /** The URL, without credentials. */
   readonly url: string;
-  /** Null: it needs none. Otherwise the file variable `PASSWORD_FILE` has the password. */
+  /** The user name, or null if no credentials are needed. The password is in the file variable `PASSWORD_FILE`. */
   readonly user: string | null;
   readonly ref: string;
   readonly sha: string;
   readonly refspecs: readonly string[];
-  /** 0: all commits. */
+  /** The number of commits to fetch. 0 stands for all commits. */
   readonly depth: number;
   readonly objectFormat: string;
 }
@@ -62,7 +63,7 @@ export interface Image {
   readonly name: string;
   readonly entrypoint: readonly string[] | null;
   readonly user: string | null;
-  /** As `linux/arm64`. */
+  /** The platform, such as `linux/arm64`. */
   readonly platform?: string;
 }
 
@@ -72,6 +73,7 @@ export interface Service extends Image {
   readonly variables: readonly Variable[];
 }
 
+/** A selection of the project's files for artifacts or a cache, and the result of the job after which it is kept. */
 export interface KeptFiles {
   readonly paths: readonly string[];
   readonly exclude: readonly string[];
@@ -80,7 +82,7 @@ export interface KeptFiles {
 }
 
 export interface Cache extends KeptFiles {
-  /** With the hash of `key:files`. */
+  /** The key, which already includes the hash of `key:files`. */
   readonly key: string;
   readonly fallbackKeys: readonly string[];
   /** `pull`, `push` or `pull-push`, once its variables are expanded. */
@@ -88,7 +90,10 @@ export interface Cache extends KeptFiles {
   readonly unprotect: boolean;
 }
 
-/** Below the work folder of a job, beside the `builds` folder with its project. Earlier versions read these names. */
+/**
+ * The folders below the work folder of a job, beside the `builds` folder with its project. Earlier versions read these
+ * names.
+ */
 export const FOLDERS = {
   checkout: 'build',
   files: 'build.files',
@@ -101,7 +106,7 @@ export const FOLDERS = {
 export const PASSWORD_FILE = 'QUORATE_GIT_PASSWORD_FILE';
 /** The variable with the certificates that the server is checked with, if they are not those of the system. */
 export const CA_FILE = 'CI_SERVER_TLS_CA_FILE';
-/** The exit code after `RUNNER_SCRIPT_TIMEOUT`, as that of the program `timeout`. */
+/** The exit code after `RUNNER_SCRIPT_TIMEOUT`, which is the same as that of the program `timeout`. */
 export const SCRIPT_TIMED_OUT = 124;
 
 export function selectsFiles({ paths = [], untracked = false }: Partial<KeptFiles>): boolean {

@@ -1,16 +1,23 @@
-// How a job finds the registry of the cluster. Its address and the job's token are known only where the job runs.
+// This module lets a job find the registry of the cluster. The address and the job's token are known only where the job
+// runs.
 import { quote } from '../../../../src/base/text.ts';
 import { REGISTRY_PLACEHOLDER } from '../../../../src/content/images/image-name.ts';
 import { storedAt } from './stored-values.ts';
 import type { Variable } from './variables.ts';
 
-/** In the work folder. It has the address that the job has used, by which later jobs recognise it in its artifacts. */
+/**
+ * The file in the work folder with the address that the job has used. Later jobs read it to recognise that address in
+ * the job's artifacts.
+ */
 export const REGISTRY_ADDRESS_FILE = 'registry-address';
 
-/** The script reads it like a secret, but from a variable that it has set itself. */
+/** The password for the registry. The script reads it like a secret, but from a variable that it has set itself. */
 export const PASSWORD = storedAt({ key: 'CI_REGISTRY_PASSWORD', value: '' }, { secret: '_job_password', lines: null });
 
-/** Runs before the variables of the job are set, which may name another cluster. */
+/**
+ * The command that saves the address and password. It runs before the job's variables are set, which may name another
+ * cluster.
+ */
 export const FIND_REGISTRY = `_registry=\${QUORATE_URL#*://} ${PASSWORD.value}=$QUORATE_TOKEN`;
 export const RECORD_REGISTRY = `printf %s "$_registry" >${REGISTRY_ADDRESS_FILE} || return`;
 
@@ -18,7 +25,7 @@ export function isJobToken({ value }: Variable): boolean {
   return value === PASSWORD.value;
 }
 
-/** A word of the script with this text, in which the address replaces its placeholder. */
+/** Quotes a text as one word of the script, in which the address of the registry replaces its placeholder. */
 export function quoteWithRegistry(text: string): string {
   return text.split(REGISTRY_PLACEHOLDER).map(quote).join('"$_registry"');
 }

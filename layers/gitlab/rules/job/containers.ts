@@ -8,26 +8,29 @@ import { type Part, type Variable, Variables } from './variables.ts';
 
 type ServiceSpec = NonNullable<JobSpec['services']>[number];
 
-/** Both have all variables of the job. */
+/** Two views of all variables of a job. */
 export interface Views {
-  /** Private values are unknown here. */
+  /** The view in which private values are unknown. */
   readonly variables: Variables;
-  /** For names: it also has the private values that GitLab does not mask. */
+  /** The view for expanding names, which also has the private values that GitLab does not mask. */
   readonly names: Variables;
 }
 
 export interface Containers {
   readonly fields: Pick<JobSpec, 'isolation' | 'image' | 'services'>;
-  /** Select the machines for which the images are meant. */
+  /** The constraints that select the machines for which the images are meant. */
   readonly constraints: readonly string[];
   /** Whether a helper handles the job's files outside its image, and gives the containers their variables. */
   readonly hasHelper: boolean;
   /** The keys of the job's variables that all services get. */
   readonly sharedVariables: readonly string[];
-  /** The variables that each service has besides these. */
+  /** The variables that each service has besides the shared ones. */
   readonly ownVariables: readonly OwnVariables[];
   readonly warnings: readonly string[];
-  /** For a job whose helper does not run. Its services have only the values that are public and known in advance. */
+  /**
+   * The warnings for a job whose helper does not run. Its services then have only the values that are public and known
+   * in advance.
+   */
   readonly warningsWithoutHelper: readonly string[];
 }
 
@@ -42,7 +45,10 @@ const NO_CONTAINERS = {
   warningsWithoutHelper: [],
 } as const;
 
-/** @throws Rejection `invalidRequest` */
+/**
+ * Translates the image and the services of a job.
+ * @throws Rejection `invalidRequest`
+ */
 export function containersOf(job: CiJob, views: Views, level: number): Containers {
   const { variables, names } = views;
   const name = publicText(job.image?.name ?? '', names);
@@ -81,13 +87,13 @@ function ownVariablesOf({ variables }: Service, ofJob: Variables): OwnVariables 
   return new Map(variables.map((own) => [own.key, partsOf(own)]));
 }
 
-/** The values of a service's variables that are known in advance, and that everybody may read. */
+/** Returns the values of a service's variables that are public and known in advance. */
 function knownVariablesOf(service: Service, { publicKeys }: CiJob, ofJob: Variables): Record<string, string> {
   const shared = new Set([...runnerKeys(), ...publicKeys]);
   const all = new Map([
     ...[...ofJob]
       .filter(({ key, file }) => shared.has(key) && !file)
-      .map((one) => [one.key, ofJob.partsOf(one)] as const),
+      .map((variable) => [variable.key, ofJob.partsOf(variable)] as const),
     ...ownVariablesOf(service, ofJob),
   ]);
   const known: Record<string, string> = {};
@@ -100,7 +106,7 @@ function knownVariablesOf(service: Service, { publicKeys }: CiJob, ofJob: Variab
 function serviceOf(service: Service, job: CiJob, { variables, names }: Views): ServiceSpec {
   const { findImage } = job;
   const { name: image, credentials } = findImage(publicText(service.name, names));
-  const [alias, ...aliases] = service.aliases.map((one) => publicText(one, names));
+  const [alias, ...aliases] = service.aliases.map((written) => publicText(written, names));
   return {
     image,
     ...(credentials !== undefined && { credentials }),
@@ -114,7 +120,7 @@ function serviceOf(service: Service, job: CiJob, { variables, names }: Views): S
   };
 }
 
-/** The public variables that contain a private value, if the job has services. */
+/** Returns the keys of the public variables that contain a private value, if the job has services. */
 function withheldKeys({ services, publicKeys }: CiJob, variables: Variables): readonly string[] {
   if (services.length === 0) return [];
   return publicKeys.filter((key) => {
@@ -138,7 +144,7 @@ function needsHelper(key: string): Rejection {
   );
 }
 
-/** Nothing is emulated, so the job needs a machine of that architecture. */
+/** Returns the constraint for a platform. Nothing is emulated, so the job needs a machine of that architecture. */
 function constraintOf(platform: string): string {
   const [system, architecture = system ?? ''] = platform.split('/');
   const known = architectureOf(architecture);
@@ -146,7 +152,7 @@ function constraintOf(platform: string): string {
   throw new Rejection('invalidRequest', `docker:platform is ${platform}, not linux/amd64 or linux/arm64`);
 }
 
-/** GitLab's users write `[""]` for none. */
+/** Returns the `entrypoint` field for an image. GitLab's users write `[""]` to remove the entrypoint. */
 function entrypointOf({ entrypoint }: Image): { readonly entrypoint?: string[] } {
   return entrypoint?.length ? { entrypoint: entrypoint.filter((part) => part !== '') } : {};
 }

@@ -6,7 +6,7 @@ import type { Settings } from './settings.ts';
 
 /** Where a job has its project. */
 export interface ProjectFolder {
-  /** Relative to the work folder, as `builds/GROUP/PROJECT`. */
+  /** The path relative to the work folder, such as `builds/GROUP/PROJECT`. */
   readonly path: string;
   /**
    * Whether the machine puts the uploaded checkout there. Otherwise the script moves it, for which a machine without
@@ -17,7 +17,7 @@ export interface ProjectFolder {
   readonly isMounted: boolean;
 }
 
-/** Below the limits of file systems for a name, which must leave room for `.tmp`. */
+/** The maximum length of a folder's name. It is below the limits of file systems, and leaves room for `.tmp`. */
 const NAME_LENGTH_MAX = 200;
 
 export function projectFolderOf(job: CiJob, settings: Settings, level: number): ProjectFolder {
@@ -30,7 +30,10 @@ export function projectFolderOf(job: CiJob, settings: Settings, level: number): 
   return { path, isMounted, getsCheckout: isUploaded && !hasHooks && levelHas(level, 'spec.inputs.subtree') };
 }
 
-/** A repository without a remote is named after its folder, which may contain characters that GitLab does not allow. */
+/**
+ * Converts the path of a project to a safe relative path. A repository without a remote is named after its folder,
+ * which may contain characters that GitLab does not allow.
+ */
 function safePath(path: string): string {
   const names = namesOfPath(path).filter((name) => name !== '..');
   return names.map((name) => name.replaceAll(/[^\w.+-]/g, '-').slice(0, NAME_LENGTH_MAX)).join('/') || 'project';

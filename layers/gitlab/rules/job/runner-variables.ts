@@ -1,11 +1,11 @@
-// The variables that a runner adds to those of a job.
+// This module defines the variables that a runner adds to those of a job.
 import type { CiJob } from './ci-job.ts';
 import { type Support, SUPPORTED } from './support.ts';
 import { type Variable, Variables } from './variables.ts';
 
 type Job = Pick<CiJob, 'identities' | 'image' | 'machine' | 'timeoutMs'>;
 
-/** They are known only where the job runs. Its script sets them, and the job cannot override them. */
+/** The variables that are known only where the job runs. The script sets them, and the job cannot override them. */
 const OF_SCRIPT = [
   'CI_BUILDS_DIR',
   'CI_PROJECT_DIR',
@@ -19,7 +19,7 @@ export const RUNNER_VERSION = '19.4.0';
 
 const NOT_UNIQUE = { state: 'supported', note: 'always 0; use CI_JOB_ID for names that must be unique' } as const;
 
-/** docs/reference/gitlab-jobs.md is generated from this. */
+/** The variables that the runner sets. docs/reference/gitlab-jobs.md is generated from this table. */
 export const SET_VARIABLES = {
   CI_BUILDS_DIR: SUPPORTED,
   CI_CONCURRENT_ID: NOT_UNIQUE,
@@ -37,7 +37,9 @@ export const SET_VARIABLES = {
   RUNNER_TEMP_PROJECT_DIR: SUPPORTED,
 } as const satisfies Readonly<Record<string, Support>>;
 
-/** Those that describe gitlab-runner itself, or a setting of it that the cluster lacks. */
+/**
+ * The variables that stay unset, because they describe gitlab-runner itself or a setting of it that the cluster lacks.
+ */
 export const UNSET_VARIABLES = [
   'CI_BUILD_NETWORK_NAME',
   'CI_RUNNER_REVISION',
@@ -45,17 +47,19 @@ export const UNSET_VARIABLES = [
   'CI_SERVER_TLS_KEY_FILE',
 ] as const;
 
-/** The keys of all variables that a runner may set. */
+/** Returns the keys of all variables that a runner may set. */
 export function runnerKeys(): readonly string[] {
   return Object.keys(SET_VARIABLES);
 }
 
-/** Stands for the variables that the script sets. References to them stay, like those to files. */
+/**
+ * Returns placeholders for the variables that the script sets. References to them stay unexpanded, like those to files.
+ */
 export function variablesOfScript(identities: readonly string[]): readonly Variable[] {
   return [...OF_SCRIPT, ...identities].map((key) => ({ key, value: '', file: true }));
 }
 
-/** The given variables together with those of the runner, which expand by the rules of a runner. */
+/** Returns the given variables together with those of the runner. They expand by the rules of a runner. */
 export function withRunnerVariables(given: readonly Variable[], job: Job): Variables {
   const isShared = job.image === null && job.machine === 'shared';
   const defaults = {

@@ -6,14 +6,14 @@ import { READ_VARIABLES, supportOf } from './support.ts';
 import type { Variables } from './variables.ts';
 
 type Table = typeof READ_VARIABLES;
-/** Only what the table calls supported can be read, so that the table stays true. */
+/** The names of the supported variables. No others can be read, so that the table stays true. */
 type Name = { [Key in keyof Table]: Table[Key]['state'] extends 'supported' ? Key : never }[keyof Table];
 
 /** What the variables of a job ask of its runner. */
 export interface Settings {
   readonly needsSources: boolean;
   readonly checksOut: boolean;
-  /** Relative to `CI_BUILDS_DIR`. Null: the default folder. */
+  /** The project's folder relative to `CI_BUILDS_DIR`, or null for the default folder. */
   readonly clonePath: string | null;
   readonly sourcesAttempts: number;
   readonly fetchFlags: readonly string[];
@@ -28,14 +28,14 @@ export interface Settings {
   readonly checksEachExitCode: boolean;
   readonly traces: boolean;
   readonly cacheFallbackKey: string;
-  /** About variables that are ignored or invalid. */
+  /** The warnings about variables that are ignored or invalid. */
   readonly warnings: readonly string[];
 }
 
 export interface SubmoduleSettings {
   readonly isRecursive: boolean;
   readonly paths: readonly string[];
-  /** Null: that of the repository. */
+  /** The number of commits, or null for the depth of the repository. */
   readonly depth: number | null;
   readonly updateFlags: readonly string[];
 }
@@ -46,8 +46,9 @@ const TRUE = /^(?:1|t|T|true|True|TRUE)$/;
 const FALSE = /^(?:0|f|F|false|False|FALSE)$/;
 
 /**
- * As for gitlab-runner, most invalid values are replaced by their default with a warning.
- * @throws Rejection `invalidRequest` for the others
+ * Reads the settings from the variables of a job. As in gitlab-runner, most invalid values are replaced by their
+ * default with a warning.
+ * @throws Rejection `invalidRequest` for the other invalid values
  */
 export function readSettings(variables: Variables, sources: Sources['kind']): Settings {
   const read = new Reader(variables);
@@ -107,7 +108,7 @@ function ignoredOf(variables: Variables, sources: Sources['kind']): readonly str
   });
 }
 
-/** Its methods return null for a variable that is empty or invalid. */
+/** Reads typed values from variables. Except for `text`, the methods return null for an empty or invalid variable. */
 class Reader {
   readonly warnings: string[] = [];
   readonly #variables: Variables;
@@ -121,7 +122,7 @@ class Reader {
   }
 
   flag(name: Name): boolean | null {
-    return this.#read(name, 'true or false', (text) => (TRUE.test(text) ? true : FALSE.test(text) ? false : null));
+    return this.#read(name, 'true or false', flagOrNull);
   }
 
   integer(name: Name): number | null {
@@ -136,7 +137,7 @@ class Reader {
     return this.#read(name, '', (text) => (text === 'none' ? [] : (text.match(/\S+/g) ?? [])));
   }
 
-  /** Zero means the default. */
+  /** Reads a duration in milliseconds. Zero means the default, so it also yields null. */
   duration(name: Name): number | null {
     return this.#read(name, 'a duration such as 1h30m', durationOrNull) || null;
   }
@@ -150,10 +151,16 @@ class Reader {
   }
 }
 
+function flagOrNull(text: string): boolean | null {
+  if (TRUE.test(text)) return true;
+  return FALSE.test(text) ? false : null;
+}
+
 function durationOrNull(text: string): number | null {
   try {
     return text === '0' ? 0 : parseDuration(text);
   } catch {
+    // The caller turns null into a warning about the invalid value.
     return null;
   }
 }

@@ -1,8 +1,12 @@
-// What the cluster does with each variable that gitlab-runner reads. docs/reference/gitlab-jobs.md is generated from this.
+// This module lists what the cluster does with each variable that gitlab-runner reads. docs/reference/gitlab-jobs.md is
+// generated from it.
 
 /**
- * `supported`: as with gitlab-runner. `no effect`: the result of the job is the same without it. `warning`: it is
- * ignored, and the log of the job names it. `refused`: the job fails without running, and its log names it.
+ * How the cluster treats a feature of gitlab-runner:
+ * - `supported`: it works as with gitlab-runner.
+ * - `no effect`: the result of the job is the same without it.
+ * - `warning`: it is ignored, and the log of the job names it.
+ * - `refused`: the job fails without running, and its log names it.
  */
 export type State = 'supported' | 'no effect' | 'warning' | 'refused';
 
@@ -27,7 +31,7 @@ const NOT_FETCHED = {
 } as const;
 const TRANSFER = noEffect('the cluster transfers, compresses and retries by itself');
 
-/** A name that ends with `*` stands for all others that begin like it. */
+/** The variables that gitlab-runner reads. A name that ends with `*` stands for all others that begin like it. */
 export const READ_VARIABLES = {
   AFTER_SCRIPT_IGNORE_ERRORS: SUPPORTED,
   ARCHIVER_STAGING_DIR: TRANSFER,
@@ -82,7 +86,7 @@ export const READ_VARIABLES = {
   TRANSFER_METER_FREQUENCY: TRANSFER,
 } as const satisfies Readonly<Record<string, Support>>;
 
-/** The entry of a table for a name: its own, or else the one for its beginning. */
+/** Returns the entry of a table for a name: its own, or else the first whose prefix matches. */
 export function supportOf(table: Readonly<Record<string, Support>>, name: string): Support | undefined {
   if (Object.hasOwn(table, name)) return table[name];
   return Object.entries(table).find(([key]) => key.endsWith('*') && name.startsWith(key.slice(0, -1)))?.[1];

@@ -8,35 +8,38 @@ export type Values = Readonly<Record<string, string>>;
 export interface Variable {
   readonly key: string;
   readonly value: string;
-  /** References in its value are not expanded. */
+  /** Whether references in the value stay unexpanded. */
   readonly raw?: true;
-  /** The job gets the path of a file with the value. */
+  /** Whether the job gets the path of a file with the value. */
   readonly file?: true;
-  /** Its value must not be in a plan, a job spec or a message. */
+  /** Whether the value must stay out of plans, job specs and messages. */
   readonly private?: true;
-  /** It is private, and `value` only says in which secret of the cluster its value is. That value is not empty. */
+  /**
+   * Whether the variable is private and `value` only says which secret of the cluster has the real value. That value is
+   * never empty.
+   */
   readonly stored?: true;
-  /** The environments whose jobs get it, as `review/*`. Absent: all jobs. */
+  /** The environments whose jobs get the variable, such as `review/*`. Without a scope, all jobs get it. */
   readonly scope?: string;
 }
 
-/** The variables that do not come from the configuration. Of equal keys, the last one counts. */
+/** The variables that do not come from the configuration. If a key occurs twice, the last one counts. */
 export interface GivenVariables {
-  /** What GitLab sets for the event. The configuration overrides them. */
+  /** The variables that GitLab sets for the event. The configuration overrides them. */
   readonly predefined: readonly Variable[];
-  /** Those of the project's settings. They override the configuration. */
+  /** The variables of the project's settings. They override the configuration. */
   readonly project: readonly Variable[];
-  /** Given for this pipeline, or forwarded by its parent. They override all others. */
+  /** The variables that were given for this pipeline, or forwarded by its parent. They override all others. */
   readonly pipeline: readonly Variable[];
 }
 
 /** What determines the variables of one job, besides the given ones. */
 export interface JobVariables {
-  /** What GitLab sets for this job, such as `CI_JOB_NAME`, `CI_NODE_INDEX` and `CI_ENVIRONMENT_NAME`. */
+  /** The variables that GitLab sets for this job, such as `CI_JOB_NAME`, `CI_NODE_INDEX` and `CI_ENVIRONMENT_NAME`. */
   readonly predefined: readonly Variable[];
-  /** From the configuration: global, workflow, job, matrix and rule. Each key once, not expanded. */
+  /** The unexpanded variables from the configuration: global, workflow, job, matrix and rule. Each key occurs once. */
   readonly variables: readonly Variable[];
-  /** Its name is expanded; its URL is not, because it may use variables of dotenv reports. */
+  /** The environment of the job. Its name is expanded, but not its URL, which may use variables of dotenv reports. */
   readonly environment: { readonly name: string; readonly action: string; readonly url: string | null } | null;
 }
 
@@ -44,8 +47,9 @@ export interface JobVariables {
 export type Part = string | Variable;
 
 /**
- * What each of them replaces. A server also knows `%NAME%`. A runner gets the result, and removes what a shell would take
- * for a reference, such as `$1` and `${NAME:-default}`. The bound keeps the time linear for braces that are not closed.
+ * The references that a GitLab server and a runner each replace. Only a server knows `%NAME%`. A runner gets the
+ * server's result, and removes what a shell would take for a reference, such as `$1` and `${NAME:-default}`. The bound
+ * on the length keeps the time linear for braces that are not closed.
  */
 const REFERENCES = {
   server: /\$\$|\$\{([A-Za-z_]\w*)\}|\$([A-Za-z_]\w*)|%([A-Za-z_]\w*)%/g,
@@ -59,19 +63,22 @@ export class Variables {
   readonly #expanding = new Set<string>();
   readonly #pattern: RegExp;
 
-  /** @param given of equal keys, the last one counts */
+  /** If a key occurs twice in `given`, the last one counts. */
   constructor(given: readonly Variable[], rules: keyof typeof REFERENCES = 'server') {
     this.#pattern = REFERENCES[rules];
-    this.#all = new Map(given.map((one) => [one.key, one]));
+    this.#all = new Map(given.map((variable) => [variable.key, variable]));
   }
 
-  /** In GitLab's order of precedence. @param dotenv from the reports of its dependencies */
+  /**
+   * Combines the variables of a job in GitLab's order of precedence.
+   * @param dotenv the variables from the reports of its dependencies
+   */
   static ofJob(given: GivenVariables, job: JobVariables, dotenv: readonly Variable[] = []): Variables {
     const project = inScope(given.project, job.environment?.name ?? null);
     const predefined = [...given.predefined, ...job.predefined].map(rawOnlyIfNeeded);
     const all = new Map<string, Variable>();
-    for (const one of [predefined, job.variables, dotenv, project, given.pipeline].flat()) {
-      all.set(one.key, override(all.get(one.key), one));
+    for (const variable of [predefined, job.variables, dotenv, project, given.pipeline].flat()) {
+      all.set(variable.key, override(all.get(variable.key), variable));
     }
     return new Variables([...all.values()]);
   }
@@ -80,29 +87,35 @@ export class Variables {
     return this.#all.values();
   }
 
-  /** As it was written. */
+  /** Returns a variable as it was written, without expanding it. */
   get(key: string): Variable | undefined {
     return this.#all.get(key);
   }
 
   /**
-   * Replaces references. Private variables and files stay as they are, and unknown variables are empty.
+   * Expands the references in a text. Private and file variables stay as parts of their own, and unknown variables are
+   * empty.
    * @throws Rejection `tooLarge`
    */
   parts(text: string): readonly Part[] {
-    return this.#replace(text, (key, written) => this.#reference(key, written, (one) => this.partsOf(one)));
+    return this.#replace(text, (key, written) => this.#reference(key, written, (variable) => this.partsOf(variable)));
   }
 
-  /** The value of one of these variables; for a file, its content. A runner inserts other values without expanding them. */
+  /**
+   * Expands the value of one of these variables, which for a file is its content. By the rules of a runner, the
+   * inserted values are not expanded in turn.
+   */
   partsOf(variable: Variable): readonly Part[] {
     if (variable.private || variable.raw) return asWritten(variable);
-    if (this.#pattern === REFERENCES.server) return this.#once(variable, this.#expanded, (text) => this.parts(text));
+    if (this.#pattern === REFERENCES.server)
+      return this.#expandOnce(variable, this.#expanded, (text) => this.parts(text));
     return this.#replace(variable.value, (key, written) => this.#reference(key, written, asWritten));
   }
 
   /**
-   * The variables as a server sends them. The runner expands them again, so `${HOST_${TARGET}}` selects a variable. Left
-   * for it are `$$` and references to unknown, raw and file variables, and here also those to private ones.
+   * Returns the variables as a server sends them. The runner expands them again, so `${HOST_${TARGET}}` selects a
+   * variable. As in GitLab, `$$` and references to unknown, raw and file variables are left for the runner. Here,
+   * references to private variables are left too.
    * @throws Rejection `tooLarge`
    */
   forRunner(): readonly Variable[] {
@@ -111,19 +124,21 @@ export class Variables {
       this.#replace(text, (key = '', written) => {
         const variable = this.#all.get(key);
         if (variable === undefined || variable.raw || variable.file || this.#expanding.has(key)) return [written];
-        return variable.private ? [variable] : this.#once(variable, known, expand);
+        return variable.private ? [variable] : this.#expandOnce(variable, known, expand);
       });
-    return [...this].map((one) =>
-      one.raw || one.private ? one : { ...one, value: textOf(this.#once(one, known, expand)) },
+    return [...this].map((variable) =>
+      variable.raw || variable.private
+        ? variable
+        : { ...variable, value: textOf(this.#expandOnce(variable, known, expand)) },
     );
   }
 
-  /** For text that others may read: private variables and files stay as `${NAME}`. */
+  /** Expands a text that others may read. References to private and file variables stay as `${NAME}`. */
   expand(text: string): string {
     return textOf(this.parts(text));
   }
 
-  /** Like `expand`, but references to unknown variables stay, because a path may contain `$`. */
+  /** Expands a text like `expand`, but references to unknown variables stay, because a path may contain `$`. */
   expandKnown(text: string): string {
     const escaped = text.replaceAll(this.#pattern, (written, braced?: string, bare?: string) =>
       this.#all.has(braced ?? bare ?? '') ? written : written.replaceAll('$', () => '$$'),
@@ -131,7 +146,10 @@ export class Variables {
     return this.expand(escaped);
   }
 
-  /** Keys that refer to each other, with the first one repeated at the end. A variable may refer to itself. */
+  /**
+   * Returns keys that refer to each other in a cycle, with the first one repeated at the end, or null if there are
+   * none. A variable that refers to itself is no cycle.
+   */
   cycle(): readonly [string, ...string[]] | null {
     const edges = new Map<string, readonly string[]>();
     for (const variable of this) {
@@ -158,7 +176,7 @@ export class Variables {
     return parts;
   }
 
-  #once(
+  #expandOnce(
     { key, value }: Variable,
     results: Map<string, readonly Part[]>,
     expand: (text: string) => readonly Part[],
@@ -198,30 +216,43 @@ export class Variables {
   }
 }
 
-/** Those that a job with this environment gets: first those for all jobs, then patterns, then its exact name. */
+/**
+ * Returns the variables that a job with this environment gets: first those for all jobs, then those whose scope is a
+ * pattern, then those for its exact name.
+ */
 export function inScope(variables: readonly Variable[], environment: string | null): readonly Variable[] {
-  const rank = ({ scope }: Variable): number => (scope === undefined ? 0 : scope === environment ? 2 : 1);
+  const rank = ({ scope }: Variable): number => {
+    if (scope === undefined) return 0;
+    return scope === environment ? 2 : 1;
+  };
   const matches = (scope: string): boolean =>
     environment !== null && new RegExp(`^${scope.split('*').map(RegExp.escape).join('.*')}$`).test(environment);
   return variables.filter(({ scope }) => scope === undefined || matches(scope)).toSorted((a, b) => rank(a) - rank(b));
 }
 
-/** As in `CI_COMMIT_REF_SLUG`: a part of a host name. */
+/** Converts a text to a valid part of a host name, as GitLab does for `CI_COMMIT_REF_SLUG`. */
 export function slugOf(text: string): string {
   const plain = text.toLowerCase().replaceAll(/[^a-z0-9]/gu, '-');
   return plain.slice(0, 63).replaceAll(/^-+|-+$/g, '');
 }
 
-/** For values that are raw only here, and not in GitLab: a raw one cannot select another, as in `${HOST_${TARGET}}`. */
+/**
+ * Removes `raw` from a variable whose value has nothing to expand. This is for values that are raw only here and not in
+ * GitLab, because a raw variable cannot select another, as in `${HOST_${TARGET}}`.
+ */
 export function rawOnlyIfNeeded(variable: Variable): Variable {
   const { raw: _, ...expanded } = variable;
   return /[$%]/.test(variable.value) ? variable : expanded;
 }
 
-/** A variable that refers to itself gets the value that it overrides. @throws Rejection `tooLarge` */
+/**
+ * Returns `next` as it overrides `previous`. A reference to its own key gets the value that it overrides.
+ * @throws Rejection `tooLarge`
+ */
 function override(previous: Variable | undefined, next: Variable): Variable {
-  if (previous === undefined || previous.file || [previous, next].some((one) => one.raw || one.private)) return next;
-  // Braces keep a reference at its end apart from the text that follows.
+  if (previous === undefined || previous.file || [previous, next].some((variable) => variable.raw || variable.private))
+    return next;
+  // Braces keep a reference at the end of the inserted value apart from the text that follows.
   const inserted = previous.value.replaceAll(/\$\$|\$([A-Za-z_]\w*)$/g, (all, key?: string) =>
     key ? `\${${key}}` : all,
   );

@@ -4,53 +4,56 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import type { PipelineJobStatus, PipelineStatus } from './statuses.ts';
 
-/** What the replicated state has of a pipeline besides its group and its jobs. */
+// This module defines what the replicated state has of a pipeline besides its group and its jobs.
 
-/** The number of jobs with each status, those of child pipelines included. Absent: none. */
+/** The number of jobs with each status, those of child pipelines included. A status without jobs may be absent. */
 export type PipelineCounts = Readonly<Partial<Record<PipelineJobStatus, number>>>;
 
 /** The labels of the group of a pipeline. */
 export const GROUP_LABELS = { record: 'pipeline', origin: 'pipeline.origin', decisions: 'pipeline.decisions' } as const;
 
-/** Of a trigger job: the digest of the record of its child. */
+/** The label of a trigger job with the digest of its child's record. */
 export const CHILD_LABEL = 'pipeline.child';
 
-/** The name of a secret with private variables of one pipeline. */
+/** Matches the name of a secret with private variables of one pipeline. */
 export const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;
 
 /** What the controller has computed from the plan and the jobs. */
 export interface PipelineSummary {
   readonly status: PipelineStatus;
   readonly counts: PipelineCounts;
-  /** Why it cannot advance; null: it can. */
+  /** The reason why the pipeline cannot advance, or null if it can. */
   readonly problem: string | null;
 }
 
-/** What a pipeline runs for. Null: it is not known. */
+/** What a pipeline runs for. A field is null if it is not known. */
 export interface PipelineSubject {
   readonly commit: string | null;
   readonly ref: string | null;
-  /** As in `CI_PIPELINE_SOURCE`. */
+  /** The kind of event, as in `CI_PIPELINE_SOURCE`. */
   readonly source: string | null;
 }
 
 export interface Pipeline extends PipelineSummary, PipelineSubject {
-  /** Also that of its group. */
+  /** The id of the pipeline, which is also that of its group. */
   readonly id: GroupId;
   readonly project: string;
   readonly name: string | null;
-  /** Unique in its project. Absent: it was started below level 4, or `pipelineCounters` was reached. */
+  /**
+   * A number that is unique in the project. It is absent if the pipeline was started below level 4, or the limit
+   * `pipelineCounters` was reached.
+   */
   readonly number?: number;
   readonly title?: string;
   /** The digest of the blob with its plan. */
   readonly record: string;
-  /** The root digests of the trees that its jobs get. Absent: its client has not named them. */
+  /** The root digests of the trees that the jobs get, if the client has named them. */
   readonly sources?: readonly string[];
-  /** Equal for the pipelines of one ref from one working copy. */
+  /** A text that is equal for the pipelines of one ref from one working copy. */
   readonly origin: string | null;
   /** The job that started it. */
   readonly job: JobId | null;
-  /** Absent: no job started it. */
+  /** The lineage of a pipeline that a job has started. Other pipelines have none. */
   readonly lineage?: Lineage;
   /** The names of the secrets that are removed with it. */
   readonly secrets: readonly string[];
@@ -58,14 +61,14 @@ export interface Pipeline extends PipelineSummary, PipelineSubject {
   /** The principal with whose rights its jobs are submitted. */
   readonly owner: Principal;
   readonly createdAt: Timestamp;
-  /** Null unless its status is final. */
+  /** The time at which the pipeline ended, or null unless its status is final. */
   readonly finishedAt: Timestamp | null;
   /**
-   * Grows whenever a client cancels, resumes or retries it, or adds a job while it does not run. The controller must then read
-   * its group and jobs again: summaries of an earlier epoch are refused.
+   * A counter that grows whenever a client cancels, resumes or retries the pipeline, or adds a job while it does not
+   * run. The controller must then read the group and jobs again, because summaries of an earlier epoch are refused.
    */
   readonly epoch: number;
-  /** It was cancelled, and the controller has not counted its jobs since. */
+  /** Whether the pipeline was cancelled, and the controller has not counted its jobs since. */
   readonly isEstimate?: true;
   /** The log index up to which the summary reflects its jobs. */
   readonly asOf: number;
@@ -73,7 +76,10 @@ export interface Pipeline extends PipelineSummary, PipelineSubject {
   readonly index: number;
 }
 
-/** It outlives the pipelines and the settings of its project, so that no number is used twice. */
+/**
+ * The last pipeline number of a project. It outlives the project's pipelines and settings, so that no number is used
+ * twice.
+ */
 export interface PipelineCounter {
   readonly project: string;
   readonly last: number;
@@ -83,7 +89,7 @@ export interface PipelineCounter {
 export interface Lineage {
   /** The job or pipeline that a user or a schedule started. */
   readonly root: string;
-  /** From 1. */
+  /** The level of nesting below the root, counted from 1. */
   readonly depth: number;
 }
 
@@ -91,15 +97,19 @@ export function isFinished({ status }: Pick<PipelineSummary, 'status'>): boolean
   return status !== 'running' && status !== 'manual';
 }
 
-/** When it is removed. Its plan and its sources are kept for the same time, unless they have to give way. */
+/**
+ * Returns the time at which a pipeline is removed. Its plan and its sources are kept for the same time, unless they
+ * have to give way.
+ */
 export function expiryOfPipeline({ createdAt }: Pick<Pipeline, 'createdAt'>): Timestamp {
   return createdAt + LIMITS.pipelineTtlMs;
 }
 
 /**
- * Jobs that have not ended count as cancelled at once, although they may take their grace period to stop. A pipeline that
- * has ended keeps its status, and only its optional manual jobs are cancelled. Only the plan says which jobs are skipped
- * instead, so the controller corrects the counts when all have ended.
+ * Returns the pipeline as it is after a cancellation. Jobs that have not ended count as cancelled at once, although
+ * they may take their grace period to stop. A pipeline that has ended keeps its status, and only its optional manual
+ * jobs are cancelled. Only the plan says which jobs are skipped instead, so the controller corrects the counts when all
+ * have ended.
  */
 export function cancelledPipeline(pipeline: Pipeline, at: Timestamp): Pipeline {
   const { blocked = 0, ready = 0, running = 0, manual = 0, canceled = 0, ...ended } = pipeline.counts;
@@ -109,7 +119,9 @@ export function cancelledPipeline(pipeline: Pipeline, at: Timestamp): Pipeline {
   return { ...pipeline, ...end, counts, isEstimate: true, problem: null, epoch: pipeline.epoch + 1 };
 }
 
-/** The controller looks at it again, and then writes its real status. */
+/**
+ * Returns the pipeline as running in a new epoch, so that the controller examines it again and writes its real status.
+ */
 export function wokenPipeline({ isEstimate: _, ...pipeline }: Pipeline): Pipeline {
   return { ...pipeline, status: 'running', problem: null, finishedAt: null, epoch: pipeline.epoch + 1 };
 }

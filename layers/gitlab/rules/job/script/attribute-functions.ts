@@ -1,8 +1,9 @@
-// How the script of a job keeps the modes and times of files (docs/internals/formats.md#gitlab-jobs).
+// These shell functions let the script of a job keep the modes and times of files
+// (docs/internals/formats.md#gitlab-jobs).
 import { quote } from '../../../../../src/base/text.ts';
 import { ESCAPED_NEWLINE } from '../../../../../src/content/file-attributes.ts';
 
-/** So many paths fit into the arguments of a program on every system. */
+/** A number of paths that fits into the arguments of a program on every system. */
 const FILES_PER_CALL = 200;
 
 /**
@@ -26,7 +27,7 @@ _walk() {
 }
 _visit() { shift; [ $# = 0 ] || sh -c "$_script" "$_argument" "$@"; }`;
 
-/** `_replace OLD NEW` changes `_path`. */
+/** `_replace OLD NEW` replaces every occurrence of a text in `_path`. */
 const REPLACE = `_replace() {
   _rest=$_path _path=
   while :; do
@@ -35,7 +36,10 @@ const REPLACE = `_replace() {
   _path=$_path$_rest
 }`;
 
-/** Prints the lines for these paths of the folder `$0`. A process in the background may have removed some of them. */
+/**
+ * A script that prints the attribute lines for its arguments, which are paths in the folder `$0`. A process in the
+ * background may have removed some of them.
+ */
 const PRINT_LINES = `${REPLACE}
 _print() { eval "$_stat"' "$@"'; }
 cd "$0" || exit
@@ -48,8 +52,8 @@ for _file; do
 done`;
 
 /**
- * Applies the list `$0`. Another job has written it, so lines are ignored that are malformed, leave the project or lead
- * through a link, and only permission bits are set. Sorting lets one process serve many files.
+ * A script that applies the list `$0`. Another job has written the list, so only permission bits are set, and a line is
+ * ignored if it is malformed, leaves the project or leads through a link. Sorting lets one process serve many files.
  */
 const APPLY_LIST = `${REPLACE}
 _apply() {

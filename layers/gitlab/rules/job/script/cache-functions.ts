@@ -1,15 +1,17 @@
-// How the script of a job returns the folders of caches. They are moved, because linking their files would take long,
-// and would make them look changed to the machine that keeps them.
+// These shell functions let the script of a job return the folders of caches. The folders are moved, because linking
+// their files would take long, and would make them look changed to the machine that keeps them.
 import { FOLDERS } from '../ci-job.ts';
 
-/** Each move starts a process, so further folders of a cache are linked. */
+/**
+ * The maximum number of a cache's folders that are moved. Each move starts a process, so further folders are linked.
+ */
 export const MOVES_PER_CACHE = 100;
 
 /**
- * `_reserve PATH` notes that a folder of the project is to be moved to `$_to`, and fails if it must be linked instead. It
- * stays in the project until all caches and artifacts have selected their files. A link to it holds its place, so that
- * its contents count as selected. Nothing is moved that another cache has selected, or that is reached through a link
- * and so may be outside of the project.
+ * `_reserve PATH` notes that a folder of the project is to be moved to `$_to`, and fails if it must be linked instead.
+ * The folder stays in the project until all caches and artifacts have selected their files. A link to it holds its
+ * place, so that its contents count as selected. A folder is not moved if another cache has selected it, or if it is
+ * reached through a link and so may be outside of the project.
  */
 const RESERVE = `_reserve() {
   case $1 in . | *"$_newline"*) return 1 ;; esac
@@ -25,8 +27,9 @@ const RESERVE = `_reserve() {
 _has_no_link() { [ "$1" = "$_root" ] || { [ "$1" ] && [ ! -L "$1" ] && _has_no_link "\${1%/*}"; }; }`;
 
 /**
- * `_complete_cache FOLDER` moves the reserved folders, and only then gives the selection the path of the cache. Moved and
- * linked entries have their modes and times. The folders that were created above them get those of the project.
+ * `_complete_cache FOLDER` moves the reserved folders, and only then renames the selection to the path of the cache.
+ * Moved and linked entries keep their modes and times. The folders that were created above them get those of the
+ * project.
  */
 const COMPLETE = `_complete_cache() {
   _to=$_files/.kept/$1

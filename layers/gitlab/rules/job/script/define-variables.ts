@@ -8,8 +8,8 @@ import type { Part, Variable, Variables } from '../variables.ts';
 
 /**
  * `_lines_of TEXT` prints each line after a dot, so that empty ones survive the splitting into arguments. `_take COUNT
- * LINE…` joins the first of them in `_value`. A here-document might write a file, and cutting lines off a text with
- * patterns takes quadratic time.
+ * LINE…` joins the first COUNT lines in `_value`. The simpler ways do not work: a here-document might write a file, and
+ * cutting lines off a text with patterns takes quadratic time.
  */
 const TAKE = `_newline='
 '
@@ -30,11 +30,12 @@ _take() {
   done
 }`;
 
-/** Steps can set variables for later stages by appending lines of KEY=VALUE to this file. */
+/** The command that exports the lines of KEY=VALUE that steps have appended to `$GITLAB_ENV` for later stages. */
 const READ_GITLAB_ENV = 'while read -r _line; do export "$_line"; done <"$_temp/gitlab_runner_env"';
 
 /**
- * The function `_variables`. Only subshells call it, so that a `PATH` of the job does not affect the rest of the script.
+ * Returns the definition of the shell function `_variables`, which sets the variables of the job. Only subshells call
+ * it, so that a `PATH` of the job does not affect the rest of the script.
  * @param identities the variables that already have an identity token
  * @throws Rejection `invalidRequest` for a name that no shell can export, which also fails a job of gitlab-runner
  */
@@ -50,15 +51,20 @@ export function defineVariables(variables: Variables, identities: readonly strin
     TAKE,
     '_variables() {',
     ...all.filter(({ file }) => file).map(({ key }) => `export ${key}="$_temp/${key}"`),
-    ...readPrivate(all.filter((one) => one.private)),
-    ...renameSecrets(all.filter((one) => one.private)),
-    ...all.filter((one) => !one.private).map((one) => assign(one, wordOf(variables.partsOf(one)))),
+    ...readPrivate(all.filter((variable) => variable.private)),
+    ...renameSecrets(all.filter((variable) => variable.private)),
+    ...all
+      .filter((variable) => !variable.private)
+      .map((variable) => assign(variable, wordOf(variables.partsOf(variable)))),
     READ_GITLAB_ENV,
     '}',
   ].join('\n');
 }
 
-/** Reads each secret once, from its first line to its last. */
+/**
+ * Returns the commands that set the variables which share a secret. They read each secret once, from its first line to
+ * its last.
+ */
 function readPrivate(variables: readonly Variable[]): readonly string[] {
   const packed = variables.flatMap((variable) => {
     const { secret, lines } = placeOf(variable);
@@ -67,15 +73,18 @@ function readPrivate(variables: readonly Variable[]): readonly string[] {
   const inOrder = packed.toSorted((a, b) => a.first - b.first);
   return [...Map.groupBy(inOrder, ({ secret }) => secret)].flatMap(([secret, values]) => [
     `_ifs=$IFS IFS=$_newline; set -f; set -- $(_lines_of "$${secret}"); set +f; IFS=$_ifs`,
-    ...values.map(({ variable, first, count }, at) => {
-      const skipped = first - (values[at - 1]?.first ?? 0);
+    ...values.map(({ variable, first, count }, index) => {
+      const skipped = first - (values[index - 1]?.first ?? 0);
       return `shift ${skipped}; _take ${count} "$@"\n${assign(variable, '"$_value"')}`;
     }),
     `unset _value _line ${secret}`,
   ]);
 }
 
-/** For the variables that are a whole secret. One that has the name of its secret is already set. */
+/**
+ * Returns the commands that set the variables which are a whole secret. A variable with the name of its secret is
+ * already set.
+ */
 function renameSecrets(variables: readonly Variable[]): readonly string[] {
   return variables.flatMap((variable) => {
     const { secret, lines } = placeOf(variable);
@@ -87,6 +96,7 @@ function assign({ key, file }: Variable, word: string): string {
   return file ? `[ -e "$${key}" ] || printf %s ${word} >"$${key}"` : `export ${key}=${word}`;
 }
 
+/** Returns one shell word with the parts of a value, in which the shell expands the variables. */
 export function wordOf(parts: readonly Part[]): string {
   return parts.map((part) => (typeof part === 'string' ? quoteWithRegistry(part) : `"$${part.key}"`)).join('') || "''";
 }

@@ -1,9 +1,7 @@
-/**
- * What the script of a job uses for its files. Many images have neither find nor tar, so these functions need only a
- * POSIX shell with cp, mv, rm, rmdir and mkdir. That shell has no local variables: recursion passes arguments.
- */
+// These shell functions handle the files of a job. Many images have neither find nor tar, so the functions need only a
+// POSIX shell with cp, mv, rm, rmdir and mkdir. That shell has no local variables, so recursion passes arguments.
 
-/** So many paths fit into the arguments of a program on every system. */
+/** A number of paths that fits into the arguments of a program on every system. */
 const FILES_PER_COPY = 100;
 
 /** `_each FOLDER COMMAND…` runs the command with the name of each entry as its last argument. */
@@ -18,8 +16,8 @@ _each() {
 }`;
 
 /**
- * `_merge FROM TO` moves the contents of a folder into another one, and replaces the files that are there. `_move FROM TO`
- * also moves a read-only folder, which the system refuses.
+ * `_merge FROM TO` moves the contents of a folder into another one, and replaces the files that are there. `_move FROM
+ * TO` is like `mv`, but also moves a read-only folder, which the system would refuse.
  */
 const MERGE = `_merge() {
   [ -w "$2" ] || chmod u+w "$2"
@@ -162,9 +160,9 @@ _drop_special() { find . '(' -type p -o -type s ')' -exec rm -f {} + 2>/dev/null
 _drop_unless() { [ "$2" = "$1" ] || rm -rf "./$2"; }`;
 
 /**
- * `_redirect_links FOLDER` makes the absolute links into the project relative, in a folder with a selection of its files.
- * Such links are right wherever a later job has its project. `_up` gets a step for each folder above the link that is not
- * also above the target.
+ * `_redirect_links FOLDER` makes the absolute links into the project relative, in a folder with a selection of its
+ * files. Such links are right wherever a later job has its project. `_up` gets a step for each folder above the link
+ * that is not also above the target.
  */
 const REDIRECT_LINKS = `_redirect_links() {
   [ ! -d "$1" ] || _seen=$_seen find "$_root/$1" -type l -exec sh -c 'for _link; do

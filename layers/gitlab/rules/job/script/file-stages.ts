@@ -1,4 +1,4 @@
-// The stages of a job that handle its files. For a job with an image, its helper runs them.
+// This module writes the stages of a job that handle its files. For a job with an image, the helper runs them.
 import { levelHas } from '../../../../../src/base/features.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import { ATTRIBUTES_SUFFIX, CACHE_ATTRIBUTES } from '../../../../../src/content/file-attributes.ts';
@@ -8,16 +8,23 @@ import { MOVES_PER_CACHE } from './cache-functions.ts';
 import { checkoutFolder, getSources } from './get-sources.ts';
 import type { ScriptContents } from './script-contents.ts';
 
-/** Commands that succeed if nothing is to be kept. */
+/** For each value of `when`, a command that succeeds if the files are not to be kept. */
 const SKIPS = { on_success: '! _continues', on_failure: '_continues', always: 'false' } as const;
-/** References to variables, with the forms for defaults, prefixes and suffixes. Nothing in them runs a command. */
+/**
+ * Matches a reference to a variable, including the forms for defaults, prefixes and suffixes. No match can run a
+ * command.
+ */
 const REFERENCE = /(\$[A-Za-z_]\w*|\$\{[A-Za-z_]\w*(?:(?::?[-+]|##?|%%?)(?:[^{}$`"'\\]|\$[A-Za-z_])*)?\})/;
 
+/** Returns whether a job exchanges files with other jobs through caches or artifacts. */
 export function sharesFiles({ caches, dependencies, artifacts }: CiJob): boolean {
   return caches.length + dependencies.length + artifacts.size > 0;
 }
 
-/** Artifacts replace the files of caches, and these replace those of the repository. */
+/**
+ * Returns the commands that fill the project's folder. Artifacts replace the files of caches, and these replace those
+ * of the repository.
+ */
 export function restoreAll(job: CiJob, contents: ScriptContents): readonly string[] {
   const touchCheckout = `_make_recent ${quote(checkoutFolder(contents.project))} || _fail 1`;
   return [
@@ -32,7 +39,10 @@ export function restoreAll(job: CiJob, contents: ScriptContents): readonly strin
   ];
 }
 
-/** Moves or copies the files of caches and artifacts to the folders from which the machine stores them. */
+/**
+ * Returns the commands that move or copy the files of caches and artifacts to the folders from which the machine stores
+ * them.
+ */
 export function archiveAll(job: CiJob, { caches, level }: ScriptContents): readonly string[] {
   // Below level 5, the script itself keeps the times of a cache's files, and leaves nothing for the machine to keep.
   const moved = caches.filter(({ spec }) => spec.keepTimes === true);
@@ -50,7 +60,7 @@ export function archiveAll(job: CiJob, { caches, level }: ScriptContents): reado
   ];
 }
 
-/** The names of the variables to which the paths of a job's caches and artifacts refer. */
+/** Returns the names of the variables to which the paths of a job's caches and artifacts refer. */
 export function variablesInPaths({ caches, artifacts }: CiJob): readonly string[] {
   const patterns = [...caches, ...artifacts.values()].flatMap(({ paths, exclude }) => [...paths, ...exclude]);
   const references = patterns.flatMap((pattern) => [...pattern.matchAll(/\$\{?([A-Za-z_]\w*)/g)]);
@@ -65,14 +75,14 @@ function restoreCache({ spec: { path, keepTimes } }: PlannedCache): readonly str
   return [first, restoreFiles(path), `rm -rf ${path}`];
 }
 
-/** A file that exists if the job has got the cache with this path. */
+/** Returns the path of a file that exists if the job has received the cache with this path. */
 function restoredMark(path: string): string {
   return `${path}.restored`;
 }
 
 /**
- * A cache that is not to be stored is selected too, without warnings, so that the machine can pass it to the next job if
- * it is unchanged.
+ * Returns the command that selects the files of a cache. A cache that is not to be stored is selected too, without
+ * warnings, so that the machine can pass it to the next job if it is unchanged.
  */
 function selectCache({ spec, files }: PlannedCache): string {
   const skip = spec.mode === 'read' ? 'true' : SKIPS[files.when];
@@ -91,15 +101,18 @@ function restoreFiles(folder: string): string {
   return `! _continues || { _merge ${quote(folder)} "$_project" && _set_attributes ${quote(folder + ATTRIBUTES_SUFFIX)}; }`;
 }
 
-/** A client may assume too low a level, so a cache that came with a list always gets one. */
+/**
+ * Returns the command that records the modes and times of a cache's files. A client may assume too low a level, so a
+ * cache that came with such a list always gets one.
+ */
 function listCache(path: string, level: number): string {
   const skip = levelHas(level, 'cacheAttributes') ? '' : `[ ! -f ${path}${ATTRIBUTES_SUFFIX} ] || `;
   return `${skip}_list_attributes ${path} ${path}/${CACHE_ATTRIBUTES} || rm -rf ${path}`;
 }
 
 /**
- * Commands for a subshell that copy files of the project to `$_to`, and end there. As with gitlab-runner, paths are
- * expanded only now, so they see the variables of the image and those in `GITLAB_ENV`.
+ * Returns the commands for a subshell that copy files of the project to `$_to`, and end in that folder. As with
+ * gitlab-runner, paths are expanded only then, so they see the variables of the image and those in `GITLAB_ENV`.
  * @param moves how many folders may be reserved for moving instead
  */
 function selectFiles(folder: string, { paths, exclude, untracked }: KeptFiles, moves: number): readonly string[] {
@@ -116,8 +129,8 @@ function selectFiles(folder: string, { paths, exclude, untracked }: KeptFiles, m
 }
 
 /**
- * A command that copies files of the project to a folder, which stays absent if there are none. It fails if a file
- * cannot be copied.
+ * Returns a command that copies files of the project to a folder, which stays absent if there are none. The command
+ * fails if a file cannot be copied.
  */
 function keepFiles(folder: string, files: KeptFiles): string {
   return [
@@ -132,8 +145,11 @@ function keepFiles(folder: string, files: KeptFiles): string {
   ].join('\n');
 }
 
-/** POSIX shells negate a class of characters with `!`. */
+/**
+ * Quotes a pattern for the shell, which still expands its references. `[^` becomes `[!`, which is how POSIX shells
+ * negate a class of characters.
+ */
 function quotePattern(pattern: string): string {
   const parts = pattern.replaceAll('[^', '[!').split(REFERENCE);
-  return parts.map((part, at) => (at % 2 === 1 ? `"${part}"` : quote(part))).join('');
+  return parts.map((part, index) => (index % 2 === 1 ? `"${part}"` : quote(part))).join('');
 }

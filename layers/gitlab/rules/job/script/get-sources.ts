@@ -7,41 +7,48 @@ import type { Variables } from '../variables.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printLine, printWarning, shownCommands } from './shell.ts';
 
-/** A key of git, and its value as a word of the shell. */
+/** The key of a git setting, and its value as a word of the shell. */
 type Setting = readonly [key: string, word: string];
 
-/** The settings for the server. They are outside of the project, because jobs publish `.git` with their artifacts. */
+/**
+ * The file with the git settings for the server. It is outside of the project, because jobs publish `.git` with their
+ * artifacts.
+ */
 const CONFIG = '"$_temp/.gitconfig"';
-/** It answers from a file, so that the password is in no argument and in no URL. */
+/** A git credential helper that reads the password from a file, so that it is in no argument and in no URL. */
 const CREDENTIAL_HELPER = `!f() { [ "$1" != get ] || { read -r p <"$${PASSWORD_FILE}"; printf 'password=%s\\n' "$p"; }; }; f`;
 
-/** Exists if the repository has files in Git LFS that could not be fetched with it. */
+/** A file that exists if the repository has files in Git LFS that could not be fetched with it. */
 const LACKS_LFS = '"$_files/.lacks-lfs"';
 const HAS_LFS = 'git lfs version >/dev/null 2>&1';
 /**
- * Without its filter, `git lfs pull` leaves the pointers in place and succeeds. A helper lacks the machine's settings, and
- * the repository must not keep the filter, because the job's image may have no git-lfs.
+ * The options that enable the filter of Git LFS for one command. Without the filter, `git lfs pull` leaves the pointers
+ * in place and succeeds. A helper lacks the machine's settings, and the repository must not keep the filter, because
+ * the job's image may have no git-lfs.
  */
 const LFS_FILTER = ['-c', 'filter.lfs.clean=git-lfs clean -- %f', '-c', 'filter.lfs.process=git-lfs filter-process'];
 
 /**
- * Before version 0.5, isolated jobs had their project at the path of this link. Caches from that time contain the path,
- * for example in the scripts of a Python environment.
+ * The command that links the path at which isolated jobs had their project before version 0.5. Caches from that time
+ * contain the path, for example in the scripts of a Python environment.
  */
 const LINK_EARLIER_PATH = `[ "$_root" != ${ISOLATED_PATHS.work} ] || ln -s "$_seen" ${FOLDERS.checkout} 2>/dev/null`;
 
-/** Where the inputs of a job have the uploaded checkout, relative to its work folder. */
+/** Returns where the inputs of a job have the uploaded checkout, relative to its work folder. */
 export function checkoutFolder({ path, getsCheckout }: ProjectFolder): string {
   return getsCheckout ? path : FOLDERS.checkout;
 }
 
-/** A large index is uploaded as a folder of parts, so that the next commit needs only a few new ones. */
+/**
+ * Returns the command that joins the parts of a git index. A large index is uploaded as a folder of parts, so that the
+ * next commit needs only a few new ones.
+ */
 export function joinIndex(checkout: string): string {
   const folder = quote(`${checkout}/.git`);
   return `[ ! -d ${folder}/index ] || (cd ${folder} && cat index/* >index.new && rm -rf index && mv index.new index)`;
 }
 
-/** The stage that fills the project's folder. */
+/** Returns the commands of the stage that fills the project's folder. */
 export function getSources(job: CiJob, contents: ScriptContents): readonly string[] {
   const { settings, project } = contents;
   if (!settings.needsSources) return [LINK_EARLIER_PATH];
@@ -50,7 +57,7 @@ export function getSources(job: CiJob, contents: ScriptContents): readonly strin
   return [...joining, ...(isComplete ? [] : tryToGetSources(job, contents)), LINK_EARLIER_PATH];
 }
 
-/** The hooks share the shell of this stage. */
+/** Returns the loop that attempts to get the sources. The hooks run in the same shell as the rest of an attempt. */
 function tryToGetSources(job: CiJob, { settings, names, project }: ScriptContents): readonly string[] {
   const { sources } = job;
   const commands = [
@@ -62,7 +69,7 @@ function tryToGetSources(job: CiJob, { settings, names, project }: ScriptContent
   ];
   // Another attempt would begin by removing the checkout.
   const count = project.getsCheckout ? 1 : settings.sourcesAttempts;
-  const attempts = Array.from({ length: count }, (_, at) => at + 1);
+  const attempts = Array.from({ length: count }, (_, index) => index + 1);
   return [
     `for _attempt in ${attempts.join(' ')}; do
   [ "$_attempt" = 1 ] || { rm -rf "$_project" && mkdir -p "$_project"; } || break
@@ -73,7 +80,10 @@ done`,
   ];
 }
 
-/** Fetches the files in Git LFS with the programs of the job's image, if those of its helper could not. */
+/**
+ * Returns the commands that fetch the files in Git LFS with the programs of the job's image, if those of its helper
+ * could not.
+ */
 export function completeSources({ sources }: CiJob, settings: Settings): readonly string[] {
   if (sources.kind !== 'repository' || !settings.needsSources || pullLfs(settings).length === 0) return [];
   const commands = [
@@ -119,7 +129,7 @@ function fetchRepository(repository: Repository, settings: Settings, names: Vari
   ];
 }
 
-/** They apply to this server alone. */
+/** Returns the git settings for credentials, certificates and SSH URLs. They apply only to the repository's server. */
 function serverSettings({ url, user }: Repository, { forcesHttps }: Settings, names: Variables): readonly Setting[] {
   const [origin, host] = /^https?:\/\/([^/:]*)[^/]*/.exec(url) ?? [];
   if (origin === undefined) return [];
@@ -139,7 +149,7 @@ function serverSettings({ url, user }: Repository, { forcesHttps }: Settings, na
   return [
     ...(user === null ? [] : credentials),
     ...(names.get(CA_FILE) === undefined ? [] : [[`http.${origin}.sslCAInfo`, `"$${CA_FILE}"`] as const]),
-    ...(forcesHttps ? sshUrls.map((one) => [base, quote(one)] as const) : []),
+    ...(forcesHttps ? sshUrls.map((sshUrl) => [base, quote(sshUrl)] as const) : []),
   ];
 }
 
@@ -150,7 +160,10 @@ function checkOut(sha: string, { cleanFlags }: Settings): readonly string[] {
   ];
 }
 
-/** Submodules do not have the settings of their parent, but those of its command. */
+/**
+ * Returns the commands that update the submodules. Submodules do not inherit the settings of their parent, only those
+ * on its command line.
+ */
 function updateSubmodules(
   { isRecursive, paths, depth, updateFlags }: SubmoduleSettings,
   ofRepository: number,

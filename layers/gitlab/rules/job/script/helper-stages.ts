@@ -1,5 +1,5 @@
-// How the stages of a job with an image are divided between the job's container and its helper. All three run the
-// same script, so the job can do everything itself where no helper runs.
+// This module divides the stages of a job with an image between the job's container and the two containers of its
+// helper. All three run the same script, so the job can do everything itself where no helper runs.
 import { quote } from '../../../../../src/base/text.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import type { CiJob } from '../ci-job.ts';
@@ -9,14 +9,17 @@ import { variablesInPaths } from './file-stages.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printWarning, SHELL, shellFunction } from './shell.ts';
 
-/** The containers pass on what they know in a file. The last one must also work if the job's shell was killed. */
+/**
+ * `_save` and `_load` pass the state between the containers in a file. The last container must also work if the job's
+ * shell was killed.
+ */
 const STATE = `_save() { echo "$_archiver $CI_JOB_STATUS $_began $CI_JOB_STARTED_AT" >"$_files/.state"; }
 _load() {
   [ -s "$_files/.state" ] && read -r _archiver CI_JOB_STATUS _began CI_JOB_STARTED_AT <"$_files/.state" &&
     export CI_JOB_STARTED_AT
 }`;
 
-/** `_print_variables NAME…` prints those that are set, in the format of `$QUORATE_VARIABLES`. */
+/** `_print_variables NAME…` prints those of the variables that are set, in the format of `$QUORATE_VARIABLES`. */
 const PRINT_VARIABLES = `_print_variables() {
   for _name; do
     eval "_is_set=\\\${$_name+yes} _value=\\\${$_name-}"
@@ -24,12 +27,15 @@ const PRINT_VARIABLES = `_print_variables() {
   done
 }`;
 
-/** Has a line for each variable of the image that a path of a cache or an artifact needs. */
+/** A file with a line for each variable of the image that a path of a cache or an artifact needs. */
 const IMAGE_VARIABLES = '"$_files/.image-variables"';
 
-/** Exists once the entrypoint has started the script in the job's container. */
+/** A file that exists once the entrypoint has started the script in the job's container. */
 const STARTED = '"$_files/.started"';
-/** As with gitlab-runner, the entrypoint's exit code decides: some jobs use an image only for its entrypoint. */
+/**
+ * The warning for a script that never started. As with gitlab-runner, the entrypoint's exit code then decides the
+ * result, because some jobs use an image only for its entrypoint.
+ */
 const NOT_STARTED = `the script did not run, because the image's entrypoint did not start it; set entrypoint: [""]`;
 
 /** Bash refuses to change these variables unless it has inherited them. */
@@ -42,7 +48,7 @@ export function helperOf({ variables }: CiJob): NonNullable<JobSpec['helper']> {
   return { before: command('before'), after: command('after') };
 }
 
-/** Runs the stages of the container whose name is the argument of the script. */
+/** Returns the part of the script that runs the stages of one container, which the script's argument names. */
 export function stagesWithHelper(job: CiJob, contents: ScriptContents): string {
   return [
     STATE,
@@ -59,7 +65,10 @@ export function stagesWithHelper(job: CiJob, contents: ScriptContents): string {
   ].join('\n');
 }
 
-/** On a machine without git, a job that needs it handles its files in its image, which may have git. */
+/**
+ * Returns the commands that the helper runs before the job. If the job needs git and the machine lacks it, the job
+ * handles its files in its image, which may have git.
+ */
 function before(job: CiJob, contents: ScriptContents): readonly string[] {
   const isAble = needsGit(job, contents) ? 'git --version >/dev/null 2>&1' : 'true';
   return [
@@ -103,11 +112,14 @@ function needsGit({ sources, preGetSourcesScript, caches, artifacts }: CiJob, { 
 }
 
 /**
- * As with gitlab-runner, the entrypoint gets all variables, and a service gets the public ones and its own. Left out are
- * those that the script needs unchanged in the job's container, where each step sets them again.
+ * Returns the commands that write the variables of each container. As with gitlab-runner, the entrypoint gets all
+ * variables, and a service gets the public ones and its own. The variables that the script needs unchanged in the job's
+ * container are left out; each step sets them again.
  */
 function giveVariables(job: CiJob, { variables, containers }: ScriptContents): readonly string[] {
-  const secrets = new Set([...variables].filter((one) => one.private).map((one) => placeOf(one).secret));
+  const secrets = new Set(
+    [...variables].filter((variable) => variable.private).map((variable) => placeOf(variable).secret),
+  );
   const ofJob = [...variables]
     .map(({ key }) => key)
     .filter((key) => !isOfShell(key) && !key.startsWith('QUORATE_') && !secrets.has(key));
@@ -117,14 +129,14 @@ function giveVariables(job: CiJob, { variables, containers }: ScriptContents): r
     '_variables',
     `_print_variables ${[...new Set([...ofJob, ...Object.keys(job.identities)])].join(' ')} >"$_folder/job" || return`,
     ...(containers.ownVariables.length === 0 ? [] : [`_shared=${quote(ofServices.join(' '))}`]),
-    ...containers.ownVariables.map((own, at) => {
+    ...containers.ownVariables.map((own, index) => {
       const prints = Array.from(own, ([key, parts]) => ` && printf '%s\\0' ${quote(`${key}=`)}${wordOf(parts)}`);
-      return `{ _print_variables $_shared${prints.join('')}; } >"$_folder/service-${at + 1}" || return`;
+      return `{ _print_variables $_shared${prints.join('')}; } >"$_folder/service-${index + 1}" || return`;
     }),
   ];
 }
 
-/** Each container has its own value for these. */
+/** Returns whether a variable belongs to the shell, so that each container has its own value for it. */
 function isOfShell(name: string): boolean {
   return name === 'PATH' || name === 'PWD';
 }

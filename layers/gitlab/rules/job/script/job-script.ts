@@ -15,13 +15,19 @@ import { runAfterScript, runSteps, TIMER_FUNCTIONS } from './run-steps.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printWarning, RUN_STEP, shellFunction, wholeScript } from './shell.ts';
 
-/** `_archiver` says who archives the files: the shell of the `job`, its `helper`, or `none`. */
+/**
+ * The stages of a job without a helper. `_archiver` says who archives the files: the shell of the `job`, its `helper`,
+ * or `none`.
+ */
 const ALL_STAGES = `_start || return
 _restore
 _steps
 [ "$_archiver" = none ] || _archive`;
 
-/** The cluster cancels a job with TERM, but a user may send any of these signals. */
+/**
+ * The commands that track the result of the job. The cluster cancels a job with TERM, but a user may send any of the
+ * trapped signals.
+ */
 const TRACK_RESULT = `_tools=$PATH _exit=0 _archiver=job
 export CI_JOB_STATUS=running
 _fail() { [ "$_exit" != 0 ] || _exit=$1; }
@@ -34,9 +40,9 @@ case $_uname in *x86_64) _arch=amd64 ;; *aarch64) _arch=arm64 ;; *) _arch=\${_un
 export CI_RUNNER_EXECUTABLE_ARCH="$_system$_arch"`;
 
 /**
- * The shell script with the stages of gitlab-runner, each in a function. Its output is one stream, so that every reader
- * of the log gets the same bytes. `_exit` is the result so far. No stage that runs commands of the user is called in a
- * condition, where the shell would ignore their failures.
+ * Returns the shell script with the stages of gitlab-runner, each in a function. Its output is one stream, so that
+ * every reader of the log gets the same bytes. `_exit` is the result so far. No stage that runs commands of the user is
+ * called in a condition, where the shell would ignore their failures.
  */
 export function jobScript(job: CiJob, contents: ScriptContents): string {
   const { variables, settings, caches, containers } = contents;
@@ -68,9 +74,10 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
 }
 
 /**
- * `_root` is the work folder, which an entrypoint may have left. The job sees its project at `_seen`. The script moves
- * and links files through `_project`, because Linux does neither between two mounts. `_temp` is the job's temporary
- * folder, and `_files` that of the script. Both have secrets, so they are open only where the job is alone.
+ * Returns the commands that set the paths of the job's folders. `_root` is the work folder, which an entrypoint may
+ * have left. The job sees its project at `_seen`. The script moves and links files through `_project`, because Linux
+ * does neither between two mounts. `_temp` is the job's temporary folder, and `_files` that of the script. Both contain
+ * secrets, so other users may open them only where the job is isolated.
  */
 function findFolders({ project: { path }, containers }: ScriptContents): string {
   const { work } = ISOLATED_PATHS;
@@ -83,7 +90,7 @@ export CI_BUILDS_DIR="$_builds" CI_PROJECT_DIR="$_seen"
 export RUNNER_TEMP_PROJECT_DIR="$_temp" GITLAB_ENV="$_temp/gitlab_runner_env"`;
 }
 
-/** What happens once, before all other stages. */
+/** Returns the commands that run once, before all other stages. */
 function start(job: CiJob, { names, warnings }: ScriptContents): readonly string[] {
   return [
     `{ _now=$(date -u '+%s %Y-%m-%dT%H:%M:%SZ'); } 2>/dev/null`,
@@ -97,10 +104,13 @@ function start(job: CiJob, { names, warnings }: ScriptContents): readonly string
   ];
 }
 
-/** `quorate test` masks them in the results that it records. Their secrets are not in its environment. */
+/**
+ * Returns the command that lists the masked variables for `quorate test`, which masks them in the results that it
+ * records. It needs the list because their secrets are not in its environment.
+ */
 function listMasked({ unmasked }: CiJob, variables: Variables): readonly string[] {
   const shown = new Set(unmasked.map(({ key }) => key));
-  const masked = [...variables].filter((one) => one.private && !shown.has(one.key));
+  const masked = [...variables].filter((variable) => variable.private && !shown.has(variable.key));
   const words = masked.map(({ key, file }) => (file ? `${key}:file` : key));
   return words.length === 0 ? [] : [`export ${MASKED_VARIABLES}=${quote(words.join(' '))}`];
 }

@@ -1,18 +1,18 @@
-// The stages of a job that run the user's commands. They need nothing but a shell.
+// This module writes the stages of a job that run the user's commands. They need nothing but a shell.
 import { type CiJob, SCRIPT_TIMED_OUT } from '../ci-job.ts';
 import { quoteWithRegistry } from '../cluster-registry.ts';
 import type { Settings } from '../settings.ts';
 import { printWarning, shownCommands } from './shell.ts';
 
-/** How long a step may take to end after TERM. */
+/** The number of seconds that a step may take to end after TERM. */
 const KILL_AFTER_S = 10;
 
 /**
  * `_start_timer SECONDS` ends all processes below the script after that time. `_stop_timer` fails if that has happened.
  * Steps stay in the foreground and in the process group of the job, so that they get its signals. Most images have no
  * `ps`, so parents are read from /proc where it exists. The timer closes its output with `exec`: for a redirected
- * function, dash and BusyBox keep a copy of the pipe, and `_start_timer` would wait for its end. The step may end before the
- * timer has signalled all its processes, so `_stop_timer` repeats the signal.
+ * function, dash and BusyBox keep a copy of the pipe, and `_start_timer` would wait for its end. The step may end
+ * before the timer has signalled all its processes, so `_stop_timer` repeats the signal.
  */
 export const TIMER_FUNCTIONS = `_parents() {
   if [ ! -d /proc/self ]; then ps -A -o pid= -o ppid=; return; fi
@@ -75,7 +75,10 @@ fi`,
   ];
 }
 
-/** The cluster also sends TERM at the timeout of the job, after which gitlab-runner runs nothing. */
+/**
+ * Returns the commands that run `after_script`. They skip it at the timeout of the job, for which the cluster also
+ * sends TERM, because gitlab-runner runs nothing after a timeout.
+ */
 export function runAfterScript({ afterScript, timeoutMs }: CiJob, settings: Settings): readonly string[] {
   if (afterScript.length === 0) return [];
   const lastSecond = Math.floor(timeoutMs / 1000) - 1;

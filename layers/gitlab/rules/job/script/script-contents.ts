@@ -6,14 +6,14 @@ import type { Variables } from '../variables.ts';
 
 /** What the translation of a job has decided, for all parts of its script. */
 export interface ScriptContents {
-  /** As in `Views`. */
+  /** `variables` and `names` are the two views of the job's variables that `Views` describes. */
   readonly variables: Variables;
   readonly names: Variables;
   readonly settings: Settings;
   readonly project: ProjectFolder;
   readonly containers: Containers;
   readonly caches: readonly PlannedCache[];
-  /** For the beginning of the log. */
+  /** The warnings to print at the beginning of the log. */
   readonly warnings: readonly string[];
   readonly level: number;
 }

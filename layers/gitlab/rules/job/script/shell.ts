@@ -1,14 +1,17 @@
 import { quote } from '../../../../../src/base/text.ts';
 import type { Settings } from '../settings.ts';
 
-/** How gitlab-runner uses a shell. */
+// This module uses a shell in the way that gitlab-runner does.
 
-/** Reads the script from standard input, which has no limit such as that of an argument. It passes on its arguments. */
+/**
+ * The command that starts the shell and passes on its arguments. The shell reads the script from standard input, whose
+ * size, unlike that of an argument, is not limited.
+ */
 export const SHELL = 'if command -v bash >/dev/null 2>&1; then exec bash -s "$@"; else exec sh -s "$@"; fi';
 
 /**
  * `_run FOLDER TEXT` runs a step in a shell of its own with the variables of the job, until a command fails, and sets
- * `_code`. In a condition it would ignore failures.
+ * `_code`. It must not be called in a condition, where the shell would ignore failures.
  */
 export const RUN_STEP = `_run() {
   (
@@ -23,7 +26,10 @@ export const RUN_STEP = `_run() {
   _code=$?
 }`;
 
-/** A script for `SHELL`. It is one function, so that nothing of it is left on standard input for its commands. */
+/**
+ * Joins the parts of a script for `SHELL`. They are wrapped in one function, so that nothing of the script is left on
+ * standard input for its commands to read.
+ */
 export function wholeScript(parts: readonly string[]): string {
   return `_main() {\n${parts.join('\n')}\n}\n_main "$@" </dev/null\nexit $?\n`;
 }
@@ -32,7 +38,7 @@ export function shellFunction(name: string, commands: readonly string[]): string
   return `${name}() {\n${commands.join('\n') || ':'}\n}`;
 }
 
-/** The commands of a user, each of which is shown before it runs. */
+/** Returns the user's commands, each preceded by a command that prints it. */
 export function shownCommands(
   commands: readonly string[],
   { checksEachExitCode }: Pick<Settings, 'checksEachExitCode'>,
