@@ -37,6 +37,7 @@ async function start(): Promise<void> {
 function preloadPage(): void {
   const [path = '', id] = pathSegments(new URL(location.href)) ?? [];
   const area = AREAS.find((one) => one.path === path);
+  // A failure can be ignored here, because the code is imported again when the page is shown.
   (id === undefined ? area?.list : area?.detail)?.().catch(() => {});
 }
 

@@ -3,12 +3,12 @@ import { client } from './client.ts';
 import { followShared } from './shared-stream.ts';
 import { can, currentUser } from './user.ts';
 
-/** Null: anything may have changed. */
+/** Receives each event of the cluster, or null if anything may have changed. */
 type Listener = (event: EventView | null) => void;
 
 const listeners = new Set<Listener>();
 
-/** @returns a function that stops listening */
+/** Calls the listener after each change in the cluster. Returns a function that stops listening. */
 export function onChange(listener: Listener): () => void {
   listeners.add(listener);
   return () => void listeners.delete(listener);

@@ -6,7 +6,7 @@ export type Condition = { readonly ifIndex?: number };
 /**
  * Makes a change only if the object still has this index. A cluster whose level is too low cannot check that, so the
  * caller must have compared the settings just before.
- * @param index null: the object has no settings
+ * @param index The index of the settings that the caller has seen, or null if the object had none.
  */
 export async function changeIfCurrent<Result>(
   index: number | null,
@@ -20,6 +20,7 @@ export async function changeIfCurrent<Result>(
   }
 }
 
+/** Returns whether a conditional change was refused because the object had changed in the meantime. */
 export function isStaleChange(error: unknown): boolean {
   return error instanceof ApiError && error.code === 'conflict' && error.problem.field === 'ifIndex';
 }

@@ -11,7 +11,7 @@ const RELOADED_AT = 'quorate.reloadedAt';
 const RELOAD_PAUSE_MS = 30_000;
 const RELOAD_RETRY_MS = 2000;
 
-/** The node's answer. `loggedOut`: the token was revoked or has expired, or there is none. */
+/** The result of asking the node for the session. `loggedOut` means that the token is revoked, expired or missing. */
 export type Check = SessionView | 'loggedOut' | 'unreachable';
 
 export async function checkSession(): Promise<Check> {
@@ -19,14 +19,15 @@ export async function checkSession(): Promise<Check> {
     const { session } = await client.call('GET /v1/session', { signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) });
     return session ?? 'loggedOut';
   } catch {
+    // The caller shows every failure as a lost connection, and checks again.
     return 'unreachable';
   }
 }
 
 /**
- * Follows the events while the tab is visible, and asks the node now and then how it is.
- * A stream starts at an index from before the reads of the pages, so they miss no change.
- * @param first from before the first page was shown
+ * Follows the events while the tab is visible, and checks the session at intervals. A stream starts at an index from
+ * before the reads of the pages, so they miss no change.
+ * @param first The session as it was read before the first page was shown.
  */
 export async function stayConnected(first: SessionView, report: (check: Check) => void): Promise<never> {
   let stream = openStream(first);
@@ -45,7 +46,7 @@ export async function stayConnected(first: SessionView, report: (check: Check) =
   }
 }
 
-/** Its signal is aborted once it has ended. */
+/** Starts to follow the events. The signal of the returned controller is aborted once the stream has ended. */
 function openStream({ index }: SessionView): AbortController {
   const stream = new AbortController();
   if (document.hidden) stream.abort();
@@ -53,7 +54,7 @@ function openStream({ index }: SessionView): AbortController {
   return stream;
 }
 
-/** At once when the tab becomes visible, and never while it is hidden. */
+/** Waits until the next check is due: at once when the tab becomes visible, and never while it is hidden. */
 function untilNextCheck(): Promise<void> {
   return new Promise((resolve) => {
     const finish = (): void => {
@@ -67,12 +68,15 @@ function untilNextCheck(): Promise<void> {
   });
 }
 
-/** Whether `import()` has failed, in the words of Chromium, Firefox or Safari. */
+/** Returns whether an error is that of a failed `import()`, in the words of Chromium, Firefox or Safari. */
 export function isMissingCode(error: unknown): boolean {
   return error instanceof TypeError && /dynamically imported module|Importing a module script/.test(error.message);
 }
 
-/** After an upgrade, a node no longer has the files of the version that this page runs. Waits until the node answers. */
+/**
+ * Reloads the page as soon as the node answers. After an upgrade, a node no longer has the files of the version that
+ * this page runs.
+ */
 export async function reloadForNewCode(): Promise<void> {
   if (Date.now() - Number(sessionStorage.getItem(RELOADED_AT)) < RELOAD_PAUSE_MS) return;
   if ((await checkSession()) === 'unreachable') return void setTimeout(() => void reloadForNewCode(), RELOAD_RETRY_MS);

@@ -2,7 +2,7 @@ import { ApiError } from '../../src/client/http/client-error.ts';
 import type { Problem } from '../../src/api/views/views.ts';
 import { storedKey } from './session-key.ts';
 
-/** The browser has begun to save the file by then. */
+/** How long the URL of a downloaded file stays valid. The browser has begun to save the file by then. */
 const KEEP_MS = 60_000;
 
 /** Saves what a link to the API leads to. The browser would follow the link without the key of the login. */
@@ -15,7 +15,7 @@ export async function download(link: HTMLAnchorElement): Promise<void> {
   setTimeout(() => URL.revokeObjectURL(href), KEEP_MS);
 }
 
-/** Null: the browser can follow it by itself. */
+/** Returns the clicked link if it needs the key of the login, or null if the browser can follow it by itself. */
 export function linkToApi({ target }: Event): HTMLAnchorElement | null {
   const link = target instanceof Element ? target.closest('a') : null;
   return link?.origin === location.origin && link.pathname.startsWith('/v1/') && storedKey() !== null ? link : null;

@@ -2,13 +2,14 @@ import type { SessionView } from '../../src/api/endpoints/sessions.ts';
 import { QuorateClient } from '../../src/client/client.ts';
 import { storedKey, storeKey } from './session-key.ts';
 
-/** The browser has the cookie for all ports of a host, but the key only for one. So a page that moves takes it along. */
+// The browser shares the cookie among all ports of a host, but stores the key for each port separately. So a page that
+// moves to another member must pass the key on.
 
 const PROBE_MS = 2000;
 const MOVED_FROM = 'quorate.movedFrom';
 const HANDOVER = '#continue?';
 
-/** This page at another member. */
+/** Returns the address of the current page at another member. */
 export function addressAt(member: string): string {
   return new URL(location.pathname + location.search, member).href;
 }
@@ -22,8 +23,9 @@ export async function moveToOther(others: SessionView['others']): Promise<void> 
       await fetch(new URL('/v1/session', url), { mode: 'no-cors', credentials: 'omit', signal });
       return url;
     });
+  // If no member answers, the page stays where it is.
   const member = await Promise.any(probes).catch(() => null);
-  // What the user has entered in a dialog would be lost.
+  // Leaving the page would lose what the user has entered in an open dialog.
   if (member === null || document.querySelector('dialog[open]') !== null) return;
   const handover = new URLSearchParams({ key: storedKey() ?? '', hash: location.hash });
   const href = addressAt(member) + HANDOVER + handover.toString();
@@ -31,8 +33,9 @@ export async function moveToOther(others: SessionView['others']): Promise<void> 
 }
 
 /**
- * Accepts a key only from a page of another member: otherwise any link could log the user in as its author.
- * @returns whether the page has to be loaded again
+ * Stores the key that `moveToOther` has passed in the address. The key is accepted only from a page of another member,
+ * because otherwise any link could log the user in as its author.
+ * @returns Whether the page has to be loaded again.
  */
 export async function acceptHandover(): Promise<boolean> {
   if (!location.hash.startsWith(HANDOVER)) return false;
@@ -41,6 +44,7 @@ export async function acceptHandover(): Promise<boolean> {
   const key = handover.get('key') === '' ? null : handover.get('key');
   const from = URL.parse(document.referrer)?.origin;
   const arriving = new QuorateClient({ urls: [location.origin], token: key, onWarning: () => {} });
+  // A key that cannot be checked is not accepted.
   const answer = await arriving.call('GET /v1/session').catch(() => null);
   if (from === undefined || answer?.session?.others.some(({ url }) => URL.parse(url)?.origin === from) !== true)
     return false;
@@ -49,7 +53,7 @@ export async function acceptHandover(): Promise<boolean> {
   return true;
 }
 
-/** The member that this page has just left. Only the first call returns it. */
+/** Returns the host of the member that this page has just left, and forgets it. Later calls return null. */
 export function takeMovedFrom(): string | null {
   const host = sessionStorage.getItem(MOVED_FROM);
   sessionStorage.removeItem(MOVED_FROM);

@@ -10,7 +10,7 @@ interface PendingLogin {
   readonly href: string;
 }
 
-/** Loads the page again, so that nothing of another user remains. */
+/** Logs in with a token and loads the page again, so that nothing of another user remains. */
 export async function logIn(token: string): Promise<void> {
   const key = createKey();
   await client.call('POST /v1/session', { body: { key, token } });
@@ -39,14 +39,15 @@ export async function finishSingleSignOn(): Promise<void> {
   await replaceLogin(pending.key);
 }
 
-/** Without its key the cookie is useless, so this also works while no node answers. */
+/** Logs out. The cookie is useless without its key, so this also works while no node answers. */
 export function logOut(): Promise<void> {
   return replaceLogin(null);
 }
 
 async function replaceLogin(key: string | null): Promise<void> {
   storeKey(key);
-  // The client still has the previous key, so this removes the previous cookie.
+  // The client still has the previous key, so this request removes the previous cookie. If the request fails, the
+  // cookie that remains is useless without that key.
   await client.call('DELETE /v1/session').catch(() => undefined);
   location.reload();
 }

@@ -1,6 +1,6 @@
 const NAME = 'quorate.key';
 
-/** The key of the login's cookie. It is of no use without that cookie, which scripts cannot read. */
+/** Returns the key of the login's cookie. The key is of no use without that cookie, which scripts cannot read. */
 export function storedKey(): string | null {
   return localStorage.getItem(NAME);
 }

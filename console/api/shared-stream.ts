@@ -1,7 +1,7 @@
 const HEARTBEAT_MS = 1000;
 const SILENCE_MS = 5000;
 
-/** `rank` identifies the sender's stream. That of a later stream is higher. */
+/** A message between tabs. `rank` identifies the sender's stream, and is higher for a stream that began later. */
 type Message<Item> = { readonly rank: number } & (
   | { readonly kind: 'alive' | 'ended' }
   | { readonly kind: 'item'; readonly item: Item }
@@ -12,7 +12,7 @@ export interface SharedStream<Item> {
   readonly name: string;
   readonly open: (signal: AbortSignal) => AsyncIterable<Item>;
   readonly onItem: (item: Item) => void;
-  /** The items now come from another tab, and some may have been missed. */
+  /** Called when the items begin to come from another tab. Some items may have been missed. */
   readonly onHandover: () => void;
 }
 

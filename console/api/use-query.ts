@@ -8,20 +8,24 @@ const PAUSE_MS = 500;
 const PAUSE_PER_READ_TIME = 4;
 const RETRY_MS = 3000;
 
-/** After a failed read, `value` is still that of the last successful one. */
+/** The result of `useQuery`. After a failed read, `value` is still that of the last successful one. */
 export interface Query<Value> {
   readonly value: Value | undefined;
   readonly error: unknown;
 }
 
+/** The occasions on which a query is read again. */
 export interface Refresh {
-  /** The events after which it is read again. */
+  /** Selects the events after which the query is read again. */
   readonly on?: (event: EventView) => boolean;
-  /** For what changes without an event. */
+  /** The polling interval, for data that changes without an event. */
   readonly everyMs?: number;
 }
 
-/** Reads from the API and keeps the result current. A hidden page reads nothing. @param key all that `read` depends on */
+/**
+ * Reads from the API and keeps the result current. A hidden page reads nothing.
+ * @param key All values that `read` depends on.
+ */
 export function useQuery<Value>(
   key: readonly unknown[],
   read: (signal: AbortSignal) => Promise<Value>,

@@ -4,29 +4,35 @@ import { client } from './client.ts';
 
 let user: CallerView = { id: null, name: '', scopes: [], grants: [], defaultProject: 'default', expiresAt: null };
 
-/** Called before the first page is shown. */
+/** Sets the logged-in user. Must be called before the first page is shown. */
 export function setUser(caller: CallerView): void {
   user = caller;
 }
 
-/** Its `id` is that of its token; null where the cluster needs no login. */
+/** Returns the logged-in user. The `id` is that of the user's token, or null if the cluster needs no login. */
 export function currentUser(): CallerView {
   return user;
 }
 
-/** The project of requests that name none. */
+/** Returns the project of requests that name none. */
 export function defaultProject(): string {
   return user.defaultProject;
 }
 
-/** For choices: the default project, those that the token names, and the first page of those in use. Check `can`. */
+/**
+ * Returns the projects to offer in a form: the default project, those that the token names, and the first page of those
+ * in use. The caller must filter them with `can`.
+ */
 export async function knownProjects(signal?: AbortSignal): Promise<readonly string[]> {
   const named = user.grants.flatMap(({ projects }) => projects).filter((name) => !name.endsWith('*'));
   const used = canSomewhere('jobs:read') ? (await client.call('GET /v1/projects', { signal })).items : [];
   return [...new Set([user.defaultProject, ...[...named, ...used.map(({ name }) => name)].toSorted()])];
 }
 
-/** Whether the user has a scope in a project, or without one in the whole cluster. Pages ask for nothing else. */
+/**
+ * Returns whether the user has a scope in a project or, if none is given, in the whole cluster. Pages request only what
+ * this allows.
+ */
 export function can(scope: Scope, project?: string): boolean {
   return project === undefined ? allows(user.scopes, scope) : allowsIn(user, scope, project);
 }

@@ -22,7 +22,7 @@ export class Folds {
     return line;
   }
 
-  /** For a hidden line, the row of its section's title. */
+  /** Returns the row of a line. For a hidden line, this is the row of its section's title. */
   rowOf(line: number): number {
     return this.#hidden.reduce((row, [first, last]) => row - Math.max(0, Math.min(line, last) - first + 1), line - 1);
   }

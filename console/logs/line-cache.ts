@@ -1,9 +1,9 @@
 import type { LogLine, LogLinesView, LogOutlineView } from '../../src/api/views/log-view.ts';
 
 const CHUNK_LINES = 200;
-/** More are kept only while they are on the screen. */
+/** The number of chunks that are cached. More are kept only while they are on the screen. */
 const CHUNKS_MAX = 40;
-/** A browser has six connections to a host for all its tabs. */
+/** The number of concurrent reads. A browser has only six connections to a host for all its tabs. */
 const READS_MAX = 2;
 const RETRY_MS = 2000;
 /** The last line of each stream may be unfinished. */
@@ -13,7 +13,7 @@ type LogState = Pick<LogOutlineView, 'numbering' | 'bytes'>;
 
 interface Chunk extends LogState {
   readonly items: readonly LogLine[];
-  /** More output does not change it. */
+  /** Whether further output can no longer change the chunk. */
   readonly isSettled: boolean;
 }
 
@@ -22,19 +22,19 @@ interface LineCacheDependencies {
   readonly onChange: () => void;
 }
 
-/** The lines around those on the screen. An outdated line is shown until its replacement has arrived. */
+/** Caches the log lines around those on the screen. An outdated line is shown until its replacement has arrived. */
 export class LineCache {
-  /** Of the last read. */
+  /** The error of the last read, or null if it succeeded. */
   error: unknown = null;
-  readonly #parts: LineCacheDependencies;
-  /** The least recently wanted come first. */
+  readonly #dependencies: LineCacheDependencies;
+  /** The chunks by their number, with the least recently wanted first. */
   readonly #chunks = new Map<number, Chunk>();
   readonly #reading = new Set<number>();
   #wanted: readonly number[] = [];
   #state: LogState = { numbering: '', bytes: 0 };
 
   constructor(dependencies: LineCacheDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
   get(line: number): LogLine | undefined {
@@ -68,7 +68,10 @@ export class LineCache {
     const state = this.#state;
     this.#reading.add(number);
     try {
-      const { items, lineCount } = await this.#parts.read({ from: number * CHUNK_LINES + 1, limit: CHUNK_LINES });
+      const { items, lineCount } = await this.#dependencies.read({
+        from: number * CHUNK_LINES + 1,
+        limit: CHUNK_LINES,
+      });
       const isSettled = (number + 1) * CHUNK_LINES <= lineCount - UNSETTLED_LINES;
       this.#chunks.set(number, { ...state, items, isSettled });
       for (const old of this.#chunks.keys()) {
@@ -78,7 +81,7 @@ export class LineCache {
     } catch (error) {
       this.error = error;
     }
-    this.#parts.onChange();
+    this.#dependencies.onChange();
     if (this.error !== null) await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     this.#reading.delete(number);
     this.#readWanted();

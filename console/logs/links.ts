@@ -5,7 +5,7 @@ import type { Span } from './ansi.ts';
 const LINKS_MAX = 16;
 const CANDIDATE = /\bhttps?:\/\/[\p{L}\p{M}\p{N}!#$%&()*+,./:;=?@[\]_~-]+/giu;
 
-/** A part of a line. The text of a link is its whole address. */
+/** A part of a line that is either a link or plain text. The text of a link is its whole address. */
 export interface LinePart {
   readonly href?: string;
   readonly spans: readonly Span[];
@@ -17,7 +17,7 @@ export function splitAtLinks(spans: readonly Span[], { isCut }: Pick<LogLine, 'i
   const parts: LinePart[] = [];
   let from = 0;
   for (const { 0: candidate, index } of [...line.matchAll(CANDIDATE)].slice(0, LINKS_MAX)) {
-    // The beginning of a URL may be the address of something else.
+    // A URL that was cut off with its line could lead to something else.
     if (isCut && index + candidate.length === line.length) break;
     const href = withoutPunctuation(candidate);
     // A user name can make one host look like another.
@@ -29,7 +29,7 @@ export function splitAtLinks(spans: readonly Span[], { isCut }: Pick<LogLine, 'i
   return [...parts, { spans: sliceSpans(spans, from, line.length) }];
 }
 
-/** A URL ends before a bracket that it has not opened, and before the punctuation of its sentence. */
+/** Trims a URL so that it ends before a bracket that it has not opened, and before the punctuation of its sentence. */
 function withoutPunctuation(candidate: string): string {
   let depth = 0;
   let end = 0;

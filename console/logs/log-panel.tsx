@@ -19,7 +19,7 @@ interface LogPanelProps {
   readonly hasFailed: boolean;
 }
 
-/** Opens at the line in the address, else at the first error of a failed attempt, else at the end. */
+/** Shows a log. Opens at the line in the address, else at the first error of a failed attempt, else at the end. */
 export function LogPanel({ job, outline, hasFailed }: LogPanelProps): VNode {
   const { attempt, lineCount, sections, isComplete } = outline;
   const errorLine = hasFailed ? outline.firstError : null;
@@ -48,7 +48,7 @@ export function LogPanel({ job, outline, hasFailed }: LogPanelProps): VNode {
     addEventListener('hashchange', update);
     return () => removeEventListener('hashchange', update);
   });
-  /** A click on a number changes the address without scrolling. A link names its attempt, because a retry has other lines. */
+  /** Puts a line into the address without scrolling. The link names its attempt, because a retry has other lines. */
   const link = (line: number): void => {
     history.replaceState(null, '', `${pathWith({ attempt })}#L${line}`);
     setSelected(line);
@@ -171,7 +171,10 @@ interface Folding {
   readonly reveal: (line: number) => void;
 }
 
-/** A section that asks to be folded stays open until it is closed, so that its progress or its failure is visible. */
+/**
+ * Tracks which sections are folded. A section that asks to be collapsed stays open until it has ended, so that its
+ * progress or its failure is visible.
+ */
 function useFolds({ sections, lineCount }: LogOutlineView): Folding {
   const [choices, setChoices] = useState<Readonly<Record<number, boolean>>>({});
   const isFolded = ({ firstLine, lastLine, isCollapsed }: LogSection): boolean =>

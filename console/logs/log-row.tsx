@@ -10,9 +10,9 @@ const CLOCK = new Intl.DateTimeFormat('en', { timeStyle: 'medium', hourCycle: 'h
 
 interface LogRowProps {
   readonly line: number;
-  /** Absent while it is being read. */
+  /** The content of the line, or undefined while it is being read. */
   readonly content: LogLine | undefined;
-  /** The one that begins in this line. */
+  /** The section that begins in this line. */
   readonly section: LogSection | undefined;
   readonly isFolded: boolean;
   readonly isSelected: boolean;

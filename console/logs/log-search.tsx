@@ -5,20 +5,23 @@ import { formatNumber, formatQuantity } from '../../src/api/wording/format.ts';
 import { client } from '../api/client.ts';
 
 const TYPING_PAUSE_MS = 250;
-/** The limit of the API. */
+/** The longest search text that the API accepts. */
 const TEXT_MAX = 256;
 
 interface LogSearchProps {
   readonly job: string;
   readonly attempt: number;
-  /** The next match is the one after this line. */
+  /** The selected line, from which the search for the next or previous match starts. */
   readonly selected: number | null;
   readonly onText: (text: string) => void;
   readonly onMatch: (line: number) => void;
   readonly onError: (error: unknown) => void;
 }
 
-/** Counts the first matches of a text. Each step to another match is a search of its own, so it reaches all of them. */
+/**
+ * Shows the search field of a log, and counts the first matches. Each step to another match is a search of its own, so
+ * the steps also reach matches that were not counted.
+ */
 export function LogSearch({ job, attempt, selected, onText, onMatch, onError }: LogSearchProps): VNode {
   const [text, setText] = useState('');
   const [found, setFound] = useState<LogMatchesView | null>(null);

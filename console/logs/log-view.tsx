@@ -12,7 +12,7 @@ const POLL_MS = 250;
 
 interface LogViewProps {
   readonly job: JobView;
-  /** Its number. Default: the latest. */
+  /** The number of the attempt to show. The default is the latest. */
   readonly attempt?: number | undefined;
 }
 

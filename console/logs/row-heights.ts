@@ -1,11 +1,11 @@
-/** As in style.css. */
+/** The height of a row with one line. It must match that of `.log-row` in style.css. */
 export const ROW_PX = 24;
-/** With more wrapped rows, those that are not drawn are forgotten. */
+/** When more wrapped rows than this are known, the heights of those that are not drawn are forgotten. */
 const WRAPPED_ROWS_MAX = 2000;
 
 /** The positions of rows in pixels. A row counts as one line high until it has been drawn. */
 export class RowHeights {
-  /** How much higher than one line each wrapped row is. */
+  /** The number of pixels by which each wrapped row is higher than one line. */
   readonly #extras = new Map<number, number>();
 
   topOf(row: number): number {
@@ -25,7 +25,7 @@ export class RowHeights {
     return low;
   }
 
-  /** Whether consecutive rows are known to have these heights. */
+  /** Returns whether the rows from `first` onwards are known to have these heights. */
   has(first: number, heights: readonly number[]): boolean {
     return heights.every((height, i) => height === ROW_PX + (this.#extras.get(first + i) ?? 0));
   }

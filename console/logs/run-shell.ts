@@ -3,9 +3,9 @@ import { Terminal } from '@xterm/xterm';
 import type { ExecEnd, ExecSession } from '../../src/client/streams/exec-in-job.ts';
 import { client } from '../api/client.ts';
 
-/** As `quorate shell`. */
+/** The same command that `quorate shell` runs. */
 const SHELL_COMMAND = ['sh', '-c', 'if command -v bash >/dev/null; then exec bash; else exec sh; fi'];
-/** WCAG's level AA. */
+/** The contrast ratio that level AA of WCAG requires. */
 const CONTRAST_MIN = 4.5;
 
 /** Runs a shell in a job and shows it in an element. The screen stays after its end, until the signal aborts. */
@@ -38,7 +38,7 @@ function openTerminal(element: HTMLElement, signal: AbortSignal): Terminal {
   });
   const fit = new FitAddon();
   terminal.loadAddon(fit);
-  // The shell gets Tab, so this is the way out for the keyboard.
+  // Tab goes to the shell, so Shift+Tab is left to the browser to let keyboard users leave the terminal.
   terminal.attachCustomKeyEventHandler(({ key, shiftKey }) => !(key === 'Tab' && shiftKey));
   terminal.open(element);
   fit.fit();
@@ -52,7 +52,10 @@ function openTerminal(element: HTMLElement, signal: AbortSignal): Terminal {
   return terminal;
 }
 
-/** Waits for the terminal after each piece, so that a fast command is slowed down instead of filling the memory. */
+/**
+ * Writes the output of a session to the terminal. Waits for the terminal after each piece, so that a fast command is
+ * slowed down instead of filling the memory.
+ */
 async function showOutput({ output }: ExecSession, terminal: Terminal): Promise<ExecEnd> {
   for (;;) {
     const next = await output.next();

@@ -11,7 +11,7 @@ type Shell =
   | { readonly state: 'ended'; readonly end: ExecEnd }
   | { readonly state: 'failed'; readonly error: unknown };
 
-/** A shell in a running job, for users with `jobs:write`. Only the button starts it, so a link cannot. */
+/** Offers a shell in a running job to users with `jobs:write`. Only the button starts the shell, so a link cannot. */
 export function Terminal({ job }: { readonly job: JobView }): VNode {
   const screen = useRef<HTMLDivElement>(null);
   const closing = useRef<AbortController>(null);

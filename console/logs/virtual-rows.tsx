@@ -4,19 +4,19 @@ import { ROW_PX, RowHeights } from './row-heights.ts';
 
 /** Browsers cut elements off at 17 million pixels or more, and place them inexactly above this height. */
 const HEIGHT_MAX_PX = 8_000_000;
-/** Drawn above and below the screen, because the browser scrolls before it reports that. */
+/** The number of rows that are drawn above and below the screen, because the browser scrolls before it reports that. */
 const SPARE_ROWS = 20;
-/** A longer move comes from the scroll bar. */
+/** The longest move of the wheel or a key. A longer move is taken to come from the scroll bar. */
 const STEP_MAX_PX = 3000;
 
 interface VirtualRowsProps {
   readonly label: string;
   readonly count: number;
-  /** Each new object moves its row into view. */
+  /** The row to scroll to. Each new object causes a scroll, even if the row is the same. */
   readonly target: { readonly row: number } | null;
   readonly isWrapped: boolean;
   readonly staysAtEnd: boolean;
-  /** The user has scrolled up, or down to the end. */
+  /** Called when the user has scrolled up, or down to the end. */
   readonly onScroll: (where: 'up' | 'end') => void;
   readonly children: (rows: readonly number[]) => ComponentChildren;
 }
@@ -38,11 +38,11 @@ export function VirtualRows({
   const allRows = useRef<HTMLDivElement>(null);
   const drawnRows = useRef<HTMLDivElement>(null);
   const [heights] = useState(() => new RowHeights());
-  /** What stays in view while the rows around it are read and wrap, until the user scrolls. */
+  /** The row that stays in view while the rows around it are read and wrapped, until the user scrolls. */
   const pinned = useRef<number | 'end' | null>(null);
   /** `top` is the distance from the first row, and `scrollTop` that of the element. */
-  const [place, setPlace] = useState({ top: 0, scrollTop: 0 });
-  const latest = useRef(place);
+  const [position, setPosition] = useState({ top: 0, scrollTop: 0 });
+  const latest = useRef(position);
   const height = (): number => Math.min(heights.topOf(count), HEIGHT_MAX_PX);
   const isScaled = (): boolean => height() === HEIGHT_MAX_PX;
   const screenPx = (): number => element.current?.clientHeight ?? 0;
@@ -54,7 +54,7 @@ export function VirtualRows({
     const top = Math.max(0, Math.min(topMax(), wanted));
     element.current.scrollTop = top / scale();
     const { scrollTop } = element.current;
-    setPlace((latest.current = { top: isScaled() ? top : scrollTop, scrollTop }));
+    setPosition((latest.current = { top: isScaled() ? top : scrollTop, scrollTop }));
   };
   const pin = (row: number | 'end'): void => {
     pinned.current = row;
@@ -67,23 +67,23 @@ export function VirtualRows({
     const isAtEnd = scrollTop >= height() - screenPx() - 1;
     const isStep = isScaled() && Math.abs(step) < STEP_MAX_PX && scrollTop > 0 && !isAtEnd;
     const top = Math.max(0, Math.min(topMax(), isStep ? latest.current.top + step : Math.round(scrollTop * scale())));
-    setPlace((latest.current = { top, scrollTop }));
+    setPosition((latest.current = { top, scrollTop }));
     pinned.current = isAtEnd ? 'end' : null;
     if (isAtEnd || step < 0) onScroll(isAtEnd ? 'end' : 'up');
   };
-  /** After steps, the scroll bar is ahead of the rows. */
+  /** Moves the scroll bar back to the rows. In a scaled list, the wheel and the keys move it further than the rows. */
   const realign = (): void => {
     const { top, scrollTop } = latest.current;
     if (Math.abs(top / scale() - scrollTop) > 1) moveTo(top);
   };
-  /** The browser would animate these through all rows, towards an end that may move. */
+  /** Handles Home and End. The browser would animate them through all rows, towards an end that may move. */
   const jump = (event: KeyboardEvent): void => {
     if (event.key !== 'Home' && event.key !== 'End') return;
     event.preventDefault();
     pin(event.key === 'End' ? 'end' : 0);
     onScroll(event.key === 'End' ? 'end' : 'up');
   };
-  const first = Math.max(0, heights.rowAt(place.top) - SPARE_ROWS);
+  const first = Math.max(0, heights.rowAt(position.top) - SPARE_ROWS);
   /** Notes the heights of the drawn rows, without moving what the user is reading. */
   const measure = (): void => {
     const drawn = Array.from(drawnRows.current?.children ?? [], (row) =>
@@ -102,7 +102,7 @@ export function VirtualRows({
     const wanted = rowTop + hiddenPx < heights.topOf(row + 1) ? rowTop + hiddenPx : rowTop;
     if (pinned.current !== null) pin(pinned.current);
     // A move would end the browser's animation of a scroll.
-    else if (wanted === top) setPlace({ ...latest.current });
+    else if (wanted === top) setPosition({ ...latest.current });
     else moveTo(wanted);
   };
 
@@ -133,7 +133,7 @@ export function VirtualRows({
       onKeyDown={jump}
     >
       <div ref={allRows} style={{ height: `${height()}px` }}>
-        <div ref={drawnRows} style={{ top: `${heights.topOf(first) - place.top + place.scrollTop}px` }}>
+        <div ref={drawnRows} style={{ top: `${heights.topOf(first) - position.top + position.scrollTop}px` }}>
           {children(Array.from({ length }, (_, i) => first + i))}
         </div>
       </div>

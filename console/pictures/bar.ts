@@ -1,12 +1,12 @@
-/** A generous estimate for the characters of a label. */
+/** A generous estimate of the width of one character of a label. */
 export const CHARACTER_PX = 8;
 
-/** A part of a bar, in milliseconds since 1970. Without `to`, it keeps growing. */
+/** A part of a bar, in milliseconds since 1970. While `to` is null, the span keeps growing. */
 export interface BarSpan {
   readonly kind: 'waiting' | 'running';
   readonly from: number;
   readonly to: number | null;
-  /** Of this attempt, if it is not that of the bar. */
+  /** The state of this attempt, if it is not that of the bar. */
   readonly state?: string;
 }
 
@@ -15,34 +15,35 @@ export interface Bar {
   readonly id: string;
   readonly label: string;
   readonly href?: string;
-  /** As `State` shows it. */
+  /** The state, in the words that the `State` component accepts. */
   readonly state: string;
-  /** In the order of time, with one `running` for each attempt. Time in which it waits for `needs` has no span. */
+  /** The spans in the order of time, with one `running` for each attempt. The wait for `needs` has no span. */
   readonly spans: readonly BarSpan[];
   /** The ids of the bars that must end first. Unknown ids are ignored. */
   readonly needs?: readonly string[];
 }
 
+/** How long something has waited and run, in milliseconds. */
 export type Times = Readonly<Record<'waiting' | 'running', number>>;
 
 interface PathTimes extends Times {
-  /** From the end of each bar to the beginning of the next. */
+  /** The total time from the end of each bar to the beginning of the next. */
   readonly between: number;
   readonly longest: Bar | undefined;
 }
 
-/** Infinity if it has not begun. */
+/** Returns when a bar first ran or else began to wait, or Infinity if it has not begun. */
 export function barStart({ spans }: Bar): number {
   return (spans.find(({ kind }) => kind === 'running') ?? spans[0])?.from ?? Infinity;
 }
 
-/** Infinity if it continues, and -Infinity if it has not begun. */
+/** Returns when a bar ended: Infinity if it continues, and -Infinity if it has not begun. */
 export function barEnd({ spans }: Bar): number {
   const last = spans.at(-1);
   return last === undefined ? -Infinity : (last.to ?? Infinity);
 }
 
-/** The bar that ends last, preceded by the one of its needs that ended last, and so on. */
+/** Returns the bar that ends last, preceded by the one of its needs that ended last, and so on. */
 export function criticalPath(bars: readonly Bar[]): readonly Bar[] {
   const path = new Set<Bar>();
   let byId: ReadonlyMap<string, Bar> | undefined;
@@ -62,7 +63,7 @@ function lastToEnd(bars: readonly Bar[]): Bar | undefined {
   return last;
 }
 
-/** The times that every page shows for a bar: its wait for the first attempt, and the duration of the last one. */
+/** Returns the times that every page shows for a bar: its wait for the first attempt, and the duration of the last. */
 export function shownTimes({ spans }: Pick<Bar, 'spans'>, now: number): Times {
   const lengthOf = (span: BarSpan | undefined): number =>
     span === undefined ? 0 : Math.max(0, (span.to ?? now) - span.from);
@@ -72,14 +73,14 @@ export function shownTimes({ spans }: Pick<Bar, 'spans'>, now: number): Times {
   };
 }
 
-/** How long a bar waited and ran before `until` in all its attempts, in milliseconds. */
+/** Returns how long a bar waited and ran before `until` in all its attempts, in milliseconds. */
 function barTimes({ spans }: Bar, until: number): Times {
   const times = { waiting: 0, running: 0 };
   for (const { kind, from, to } of spans) times[kind] += Math.max(0, Math.min(to ?? until, until) - from);
   return times;
 }
 
-/** Where the time of a path went. A bar counts until the next one begins, so that no time counts twice. */
+/** Sums up where the time of a path went. A bar counts until the next one begins, so that no time counts twice. */
 export function sumUp(path: readonly Bar[], now: number): PathTimes {
   const sum = { waiting: 0, running: 0, between: 0, longest: path[0] };
   let most = 0;

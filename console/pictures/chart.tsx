@@ -6,7 +6,7 @@ import type { Tone } from '../ui/state.tsx';
 export interface Series {
   readonly name: string;
   readonly tone: Tone;
-  /** One for each step. Null is unknown, and leaves a shaded gap. */
+  /** One value for each step. Null means that the value is unknown, and leaves a shaded gap. */
   readonly values: readonly (number | null)[];
 }
 
@@ -15,7 +15,7 @@ interface ChartProps {
   /** The time of the first step. */
   readonly start: string;
   readonly stepMs: number;
-  /** The first is filled, and the others differ by their dashes. */
+  /** The lines to draw. The area below the first is filled, and the others differ by their dashes. */
   readonly series: readonly Series[];
 }
 
@@ -24,7 +24,7 @@ const DASHES = [undefined, '5 4', '1 4', '10 4 1 4'];
 const CLOCK = new Intl.DateTimeFormat('en', { timeStyle: 'short', hourCycle: 'h23' });
 const SHORT = new Intl.NumberFormat('en', { notation: 'compact' });
 
-/** Values over time. The legend has those of the step that the pointer or the arrow keys select. */
+/** Draws values over time. The legend shows the values of the step that the pointer or the arrow keys select. */
 export function Chart({ title, start, stepMs, series }: ChartProps): VNode {
   const [selected, select] = useState<number | null>(null);
   const last = (series[0]?.values.length ?? 1) - 1;
@@ -100,7 +100,7 @@ function highestOf({ values }: Series): number {
   return Math.max(0, ...values.map((value) => value ?? 0));
 }
 
-/** To a number whose half is whole and round. */
+/** Rounds up to a number whose half is whole and round, because the axis also shows that half. */
 function roundUp(value: number): number {
   const unit = 10 ** Math.floor(Math.log10(Math.max(1, value)));
   return unit * ([2, 4, 6, 8].find((factor) => factor * unit >= value) ?? 10);
@@ -108,7 +108,9 @@ function roundUp(value: number): number {
 
 type Run = (readonly [x: number, y: number])[];
 
-/** The stretches between gaps. Each reaches half a step further, so that a single value is visible. */
+/**
+ * Returns the stretches of points between gaps. Each reaches half a step further, so that a single value is visible.
+ */
 function runsOf(values: Series['values'], top: number): readonly Run[] {
   const runs: Run[] = [];
   for (const [at, value] of values.entries()) {

@@ -2,18 +2,18 @@ import type { Bar } from './bar.ts';
 
 export const MOST_NODES = 300;
 
-/** One bar, or several of one layer. */
+/** A node of the dependency graph, which stands for one bar or for several of one layer. */
 export interface GraphNode {
   readonly label: string;
   readonly bars: readonly Bar[];
-  /** It is higher than that of all its needs. */
+  /** The column of the node. It is higher than the layers of all the node's needs. */
   readonly layer: number;
   readonly needs: ReadonlySet<GraphNode>;
 }
 
 /**
- * At most `most` nodes for any number of bars. Beyond that number, bars of one layer whose names differ only in numbers
- * become one node; if these are still too many, whole layers do.
+ * Returns at most `most` nodes for any number of bars. Beyond that number, bars of one layer whose names differ only in
+ * numbers become one node. If these are still too many, whole layers do.
  */
 export function collapse(bars: readonly Bar[], most: number = MOST_NODES): readonly GraphNode[] {
   const depths = depthsOf(bars);
@@ -42,7 +42,7 @@ export function collapse(bars: readonly Bar[], most: number = MOST_NODES): reado
   return nodes;
 }
 
-/** `test 3/20` and `test: [linux, 22]` become `test *` and `test: *`. */
+/** Returns a label without its variable parts: `test 3/20` and `test: [linux, 22]` become `test *` and `test: *`. */
 function stemOf({ label }: Bar): string {
   return label.replace(/: \[.*/s, ': *').replaceAll(/\d+(\/\d+)?/g, '*');
 }
@@ -54,7 +54,7 @@ function labelOf(bars: readonly Bar[]): string {
   return bars.every((bar) => stemOf(bar) === stem) ? stem : `${first.label} and others`;
 }
 
-/** The length of the longest chain of needs before each bar. It uses no recursion, because chains can be long. */
+/** Returns the length of the longest chain of needs before each bar. Uses no recursion, because chains can be long. */
 function depthsOf(bars: readonly Bar[]): ReadonlyMap<string, number> {
   const byId = new Map(bars.map((bar) => [bar.id, bar]));
   const depths = new Map<string, number>();

@@ -1,27 +1,27 @@
 import { CHARACTER_PX } from './bar.ts';
 import type { GraphNode } from './collapse.ts';
 
-/** In pixels. The nodes of a layer are wider if a label needs it. */
+/** The size of a node in pixels. The nodes of a layer are wider if a label needs it. */
 export const NODE = { width: 232, height: 34 } as const;
 const NODE_WIDTH_MAX = 800;
-/** The state and the duration beside a label. */
+/** The width in pixels of the state and the duration beside a label. */
 const BESIDE_LABEL = 110;
 const LAYER_GAP = 52;
 const GAP = 10;
 
-/** A node, or the lane in which its edges pass a layer. `y` is its middle. */
-interface Place {
+/** The position of a node, or of the lane in which its edges pass through a later layer. `y` is its middle. */
+interface Position {
   readonly node: GraphNode;
   readonly x: number;
   y: number;
   readonly height: number;
-  readonly before: readonly Place[];
+  readonly before: readonly Position[];
 }
 
 export interface Layout {
   readonly width: number;
   readonly height: number;
-  /** Layer by layer, from the top. `edges` has an SVG path from each of its needs. */
+  /** The nodes layer by layer, and in each from the top. `edges` has an SVG path from each need of the node. */
   readonly nodes: readonly {
     readonly node: GraphNode;
     readonly x: number;
@@ -31,7 +31,7 @@ export interface Layout {
   }[];
 }
 
-/** Layers from left to right, each node near the middle of its needs. No edge passes behind a node. */
+/** Places the layers from left to right, and each node near the middle of its needs. No edge passes behind a node. */
 export function layOut(nodes: readonly GraphNode[]): Layout {
   const lastUse = new Map<GraphNode, number>();
   for (const { needs, layer } of nodes)
@@ -39,7 +39,7 @@ export function layOut(nodes: readonly GraphNode[]): Layout {
   const layers = [...Map.groupBy(nodes, ({ layer }) => layer)].toSorted(([a], [b]) => a - b);
   const placed: Layout['nodes'][number][] = [];
   /** Where the edges of each node leave the previous layer, and their path up to there. */
-  let exits = new Map<GraphNode, { readonly place: Place; readonly path: string }>();
+  let exits = new Map<GraphNode, { readonly position: Position; readonly path: string }>();
   let nextX = 0;
   let height = 0;
   for (const [layer, members] of layers) {
@@ -48,43 +48,45 @@ export function layOut(nodes: readonly GraphNode[]): Layout {
     const width = Math.min(NODE_WIDTH_MAX, Math.max(NODE.width, ...wanted));
     nextX += width + LAYER_GAP;
     const previous = exits;
-    const placeOf = (node: GraphNode, size: number, sources: Iterable<GraphNode>): Place => {
-      const before = [...sources].flatMap((source) => previous.get(source)?.place ?? []);
+    const positionOf = (node: GraphNode, size: number, sources: Iterable<GraphNode>): Position => {
+      const before = [...sources].flatMap((source) => previous.get(source)?.position ?? []);
       return { node, x, height: size, before, y: before.reduce((sum, { y }) => sum + y / before.length, 0) };
     };
     const passing = [...previous.keys()].filter((node) => (lastUse.get(node) ?? 0) > layer);
-    const places = [
-      ...members.map((node) => placeOf(node, NODE.height, node.needs)),
-      ...passing.map((node) => placeOf(node, 0, [node])),
+    const positions = [
+      ...members.map((node) => positionOf(node, NODE.height, node.needs)),
+      ...passing.map((node) => positionOf(node, 0, [node])),
     ].toSorted((a, b) => a.y - b.y);
-    height = Math.max(height, spread(places));
+    height = Math.max(height, spread(positions));
     exits = new Map();
-    for (const place of places) {
-      const { node, y, before } = place;
-      const edges = new Map(before.map((from) => [from.node, `${previous.get(from.node)?.path}${curve(from, place)}`]));
-      if (place.height > 0) placed.push({ node, x, y: y - NODE.height / 2, width, edges });
-      const path = place.height > 0 ? `M${x + width} ${y}` : `${edges.get(node)}h${width}`;
-      exits.set(node, { place, path });
+    for (const position of positions) {
+      const { node, y, before } = position;
+      const edges = new Map(
+        before.map((from) => [from.node, `${previous.get(from.node)?.path}${curve(from, position)}`]),
+      );
+      if (position.height > 0) placed.push({ node, x, y: y - NODE.height / 2, width, edges });
+      const path = position.height > 0 ? `M${x + width} ${y}` : `${edges.get(node)}h${width}`;
+      exits.set(node, { position, path });
     }
   }
   return { width: Math.max(0, nextX - LAYER_GAP), height, nodes: placed };
 }
 
-/** Moves the places apart, and keeps their middle where possible. @returns the lower end of the last */
-function spread(places: readonly Place[]): number {
+/** Moves the positions apart, and keeps their middle where possible. Returns the lower end of the last. */
+function spread(positions: readonly Position[]): number {
   let bottom = -Infinity;
   let moved = 0;
-  for (const place of places) {
-    const y = Math.max(place.y, bottom + GAP + place.height / 2);
-    moved += (y - place.y) / places.length;
-    place.y = y;
-    bottom = y + place.height / 2;
+  for (const position of positions) {
+    const y = Math.max(position.y, bottom + GAP + position.height / 2);
+    moved += (y - position.y) / positions.length;
+    position.y = y;
+    bottom = y + position.height / 2;
   }
-  const shift = Math.min(moved, (places[0]?.y ?? 0) - NODE.height / 2);
-  for (const place of places) place.y = Math.round(place.y - shift);
+  const shift = Math.min(moved, (positions[0]?.y ?? 0) - NODE.height / 2);
+  for (const position of positions) position.y = Math.round(position.y - shift);
   return Math.ceil(bottom - shift);
 }
 
-function curve(from: Place, { x, y }: Place): string {
+function curve(from: Position, { x, y }: Position): string {
   return `C${x - LAYER_GAP / 2} ${from.y} ${x - LAYER_GAP / 2} ${y} ${x} ${y}`;
 }

@@ -7,11 +7,13 @@ import { type Bar, barEnd, shownTimes } from './bar.ts';
 import { collapse, type GraphNode } from './collapse.ts';
 import { layOut, NODE } from './graph-layout.ts';
 
-/** A node of several bars shows the state of one with the first of these tones, and leads to it. */
+/** The tones from the most to the least urgent. A node of several bars shows and links to its most urgent bar. */
 const URGENCY: readonly Tone[] = ['bad', 'active', 'warn', 'waiting', 'good', 'off'];
 const SPOKEN_NEEDS = 5;
 
-/** What waits for what, from left to right. The edges of the node under the pointer or with the focus stand out. */
+/**
+ * Draws what waits for what, from left to right. The edges of the node under the pointer or with the focus stand out.
+ */
 export function Graph({ bars }: { readonly bars: readonly Bar[] }): VNode {
   const { width, height, nodes } = useMemo(() => layOut(collapse(bars)), [bars]);
   const [chosen, setChosen] = useState<string>();

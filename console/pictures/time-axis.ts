@@ -11,7 +11,7 @@ const STEPS = [
 ];
 const MOST_TICKS = 8;
 
-/** Round times from 0 to below `lengthMs`. */
+/** Returns the ticks of a time axis: round times from 0 to below `lengthMs`. */
 export function ticksOf(lengthMs: number): readonly { readonly ms: number; readonly text: string }[] {
   const step = STEPS.find((one) => one * MOST_TICKS >= lengthMs) ?? DAY * Math.ceil(lengthMs / MOST_TICKS / DAY);
   return Array.from({ length: Math.ceil(lengthMs / step) }, (_, at) => ({

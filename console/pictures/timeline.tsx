@@ -7,14 +7,14 @@ import { useNow } from '../ui/time.tsx';
 import { type Bar, CHARACTER_PX, criticalPath, barEnd, barStart, shownTimes, sumUp } from './bar.ts';
 import { ticksOf } from './time-axis.ts';
 
-/** As in style.css. */
+/** The height of a row. It must match that of `.timeline-row` in style.css. */
 const ROW_PX = 28;
 const VISIBLE_ROWS = 20;
-/** Above and below the visible ones, so that the Tab key always finds a next link. */
+/** The number of rows that are drawn above and below the visible ones, so that the Tab key always finds a next link. */
 const SPARE_ROWS = 10;
-/** The label of a later tick would not fit. */
+/** The fraction of the axis at which the ticks end. The label of a later tick would not fit. */
 const LAST_TICK = 0.9;
-/** A smaller share of the critical path between its steps is not mentioned. */
+/** The time between the steps of the critical path is mentioned only if it exceeds this share of the path's time. */
 const NOTABLE_GAPS = 0.05;
 
 interface Axis {
@@ -23,7 +23,7 @@ interface Axis {
   readonly now: number;
 }
 
-/** Any number of bars on one time axis, in the order of their start, with the critical path. */
+/** Draws any number of bars on one time axis, in the order of their start, and marks the critical path. */
 export function Timeline({ bars }: { readonly bars: readonly Bar[] }): VNode {
   const { rows, path, critical, from, to } = useMemo(() => arrange(bars), [bars]);
   const [isPathOnly, setPathOnly] = useState(false);
@@ -56,7 +56,9 @@ export function Timeline({ bars }: { readonly bars: readonly Bar[] }): VNode {
   );
 }
 
-/** The newest bars of a timeline that is still being read. It has no critical path, which depends on all bars. */
+/**
+ * Draws the newest bars of a timeline that is still being read, without the critical path, which depends on all bars.
+ */
 export function TimelinePreview({ bars }: { readonly bars: readonly Bar[] }): VNode {
   const { rows, from, to } = useMemo(() => arrange(bars), [bars]);
   const now = useNow(to === Infinity);
@@ -84,7 +86,7 @@ interface Arrangement {
 
 function arrange(bars: readonly Bar[]): Arrangement {
   const path = criticalPath(bars);
-  // What has not run yet comes last.
+  // Bars that have not run yet come last.
   const starts = bars.map((bar) => ({
     bar,
     start: bar.spans.some(({ kind }) => kind === 'running') ? barStart(bar) : Infinity,
@@ -165,7 +167,7 @@ function Rows({ rows, critical, axis }: Pick<Arrangement, 'rows' | 'critical'> &
             aria-posinset={first + at + 1}
             aria-setsize={rows.length}
           >
-            <KeptCells bar={bar} axis={axis} stepMs={ticks[1]?.ms ?? axis.length} />
+            <MemoizedCells bar={bar} axis={axis} stepMs={ticks[1]?.ms ?? axis.length} />
             {critical.has(bar) && <span class="visually-hidden">on the critical path</span>}
           </li>
         ))}
@@ -180,8 +182,8 @@ interface CellsProps {
   readonly stepMs: number;
 }
 
-/** Scrolling draws only the rows that it reveals. */
-function KeptCells(props: CellsProps): VNode {
+/** Memoizes the cells of a row, so that scrolling draws only the rows that it reveals. */
+function MemoizedCells(props: CellsProps): VNode {
   return useMemo(() => <Cells {...props} />, [props.bar, props.axis]);
 }
 

@@ -4,12 +4,12 @@ const ROOT = '/ui/';
 
 type Parameters = Readonly<Record<string, string | number | null | undefined>>;
 
-/** The address of a page: `pathTo(['jobs', id], { tab: 'attempts' })`. Empty parameters are left out. */
+/** Returns the address of a page, as in `pathTo(['jobs', id], { tab: 'attempts' })`. Leaves out empty parameters. */
 export function pathTo(segments: readonly string[], parameters: Parameters = {}): string {
   return withParameters(ROOT + segments.map(encodeURIComponent).join('/'), new URLSearchParams(), parameters);
 }
 
-/** The address of this page with some parameters changed. */
+/** Returns the address of the current page with some parameters changed. */
 export function pathWith(parameters: Parameters): string {
   return withParameters(location.pathname, new URLSearchParams(location.search), parameters);
 }
@@ -29,7 +29,7 @@ export function navigate(path: string, how: 'push' | 'replace' = 'push'): void {
   dispatchEvent(new PopStateEvent('popstate'));
 }
 
-/** The current address. The component is drawn again when it changes. */
+/** Returns the current address. The component is drawn again when it changes. */
 export function useLocation(): URL {
   const [, setHref] = useState(location.href);
   useEffect(() => {
@@ -41,16 +41,17 @@ export function useLocation(): URL {
   return new URL(location.href);
 }
 
-/** Whether a proxy serves this page at another path than the node does. */
+/** Returns whether a proxy serves this page at another path than the node does. */
 export function hasPathPrefix(): boolean {
   return !location.pathname.startsWith(ROOT);
 }
 
-/** The decoded parts of the path after `/ui/`; null if it is malformed. */
+/** Returns the decoded parts of the path after `/ui/`, or null if it is malformed. */
 export function pathSegments({ pathname }: URL): readonly string[] | null {
   try {
     return pathname.slice(ROOT.length).split('/').filter(Boolean).map(decodeURIComponent);
   } catch {
+    // The path has an invalid percent escape.
     return null;
   }
 }
@@ -67,7 +68,7 @@ export function followLinks(): void {
   });
 }
 
-/** The parameters of the address that have a value. */
+/** Returns the parameters of the address that have a value. */
 export function useParameters(): Readonly<Record<string, string | undefined>> {
   return Object.fromEntries([...useLocation().searchParams].filter(([, value]) => value !== ''));
 }

@@ -1,4 +1,7 @@
-/** Null unless the text is an address with http or https. Credentials are refused, because they can disguise the host. */
+/**
+ * Returns the text as a normalized http or https address, or null if it is none. An address with credentials is
+ * refused, because they can disguise the host.
+ */
 export function webAddress(text: string): string | null {
   if (!URL.canParse(text)) return null;
   const { protocol, username, password, href } = new URL(text);

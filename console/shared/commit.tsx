@@ -11,7 +11,7 @@ export function Commit({ sha, url = null }: { readonly sha: string; readonly url
   );
 }
 
-/** @param author as `NAME <EMAIL>` */
+/** Shows the name of an author who is given as `NAME <EMAIL>`. */
 export function Author({ author }: { readonly author: string }): VNode {
   const [name = ''] = author.split(' <');
   return <span title={author}>{name || author}</span>;

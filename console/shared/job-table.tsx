@@ -14,7 +14,7 @@ import { type JobFilter, useJobs } from './use-jobs.ts';
 
 interface JobTableProps {
   readonly jobs: readonly JobView[];
-  /** For screen readers. Two tables on one page need different ones. */
+  /** The table's name for screen readers. Two tables on one page need different names. */
   readonly label?: string | undefined;
   readonly empty?: ComponentChildren;
 }
@@ -49,7 +49,7 @@ export function JobTable({ jobs, label = 'Jobs', empty = <Empty title="No jobs" 
   return <Table label={label} rows={jobs} keyOf={({ id }) => id} columns={COLUMNS} empty={empty} />;
 }
 
-/** The jobs that match, newest first and live. Its page is `?after=`. */
+/** Lists the jobs that match, newest first, and keeps them current. The parameter `after` selects the page. */
 export function JobList({ filter, label, empty }: Omit<JobTableProps, 'jobs'> & { readonly filter: JobFilter }): VNode {
   const cursor = useLocation().searchParams.get('after');
   const query = useJobs(cursor === null ? filter : { ...filter, cursor });
@@ -87,14 +87,14 @@ function jobNote({ state, exitCode, signal, attempts }: JobView): string {
   return [end, attempts.length > 1 ? `attempt ${attempts.length}` : ''].filter(Boolean).join(', ');
 }
 
-/** Its name, or else the beginning of what it runs. */
+/** Returns the name of a job, or else the beginning of what it runs. */
 export function jobTitle({ spec: { name, command, image } }: JobView): string {
   const title = name ?? shellScript(command) ?? formatCommand(command.slice(0, TITLE_LENGTH));
   if (title.trim() === '') return (typeof image === 'string' ? image : image?.name) ?? 'job';
   return name === undefined && title.length > TITLE_LENGTH ? `${title.slice(0, TITLE_LENGTH)}…` : title;
 }
 
-/** The script of a command that only runs one in a shell. */
+/** Returns the script of a command that only runs one in a shell, and otherwise undefined. */
 export function shellScript([program = '', flag, script, ...rest]: readonly string[]): string | undefined {
   return /(^|\/)(ba)?sh$/.test(program) && flag === '-c' && rest.length === 0 ? script : undefined;
 }

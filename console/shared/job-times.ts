@@ -3,7 +3,10 @@ import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
 import { isFinalState } from '../../src/jobs/job.ts';
 import type { BarSpan } from '../pictures/bar.ts';
 
-/** The job after an event. An event does not say how an attempt ended if the job continues: it counts as failed. */
+/**
+ * Returns the job after an event. If the job continues, the event does not say how its previous attempt ended, so that
+ * attempt counts as failed.
+ */
 export function afterEvent(
   job: JobTimesView,
   { state, attempt }: Pick<JobEventView, 'state' | 'attempt'>,
@@ -20,13 +23,16 @@ export function afterEvent(
   return { ...job, state, attempts, finalAt: isFinalState(state) ? (job.finalAt ?? at) : null };
 }
 
-/** When the dependencies of a job ended; Infinity while one has not. Unknown ones are ignored. */
+/** Returns when the dependencies of a job ended, or Infinity while one has not. Ignores unknown dependencies. */
 export function readyTime(dependencies: readonly (Pick<JobTimesView, 'finalAt'> | undefined)[]): number {
   const ends = dependencies.flatMap((job) => (job === undefined ? [] : [job.finalAt]));
   return Math.max(0, ...ends.map((end) => (end === null ? Infinity : Date.parse(end))));
 }
 
-/** @param readyAt its `readyTime` */
+/**
+ * Returns the periods in which a job waited and ran.
+ * @param readyAt The `readyTime` of the job's dependencies.
+ */
 export function jobSpans(
   job: Pick<JobTimesView, 'state' | 'submittedAt' | 'finalAt' | 'attempts'>,
   readyAt = 0,

@@ -28,14 +28,16 @@ const AREAS: Partial<Record<TreeNode['kind'], string>> = {
   build: 'builds',
 };
 
-/** `jobTree.find` would try each kind, and the browser reports each answer 404 as an error. */
+/**
+ * Reads the root of a tree by its kind. `jobTree.find` would try each kind, and the browser logs each 404 as an error.
+ */
 const ROOTS = {
   job: async (id: string, signal: AbortSignal) => jobNode(await client.jobs.get(id, { signal })),
   group: async (id: string, signal: AbortSignal) => groupNode(await client.groups.get(id, { signal })),
   pipeline: async (id: string, signal: AbortSignal) => pipelineNode(await client.pipelines.get(id, { signal })),
 };
 
-/** What a job, group or pipeline has started. Each level is loaded when it is opened. */
+/** Shows what a job, group or pipeline has started. Each level is loaded when it is opened. */
 export function JobTree({ id, kind = 'job' }: { readonly id: string; readonly kind?: keyof typeof ROOTS }): VNode {
   const root = useQuery([id, kind], (signal) => ROOTS[kind](id, signal), { on: ({ subject }) => subject === id });
   return (

@@ -9,17 +9,18 @@ import { Loaded } from '../ui/problem.tsx';
 const REFRESH_MS = { hour: 10_000, day: 60_000 };
 
 interface LoadHistoryProps {
-  /** Unless the address has another. */
+  /** The period to show unless the address names the other one. */
   readonly period: 'hour' | 'day';
   readonly pool?: string;
   readonly children: (history: LoadHistoryView) => ComponentChildren;
 }
 
-/** A section for charts of the last hour or day. */
+/** Shows a section with charts of the last hour or day. */
 export function LoadHistory({ period: usual, pool, children }: LoadHistoryProps): VNode {
   const other = usual === 'hour' ? 'day' : 'hour';
-  const [period, next] =
-    useLocation().searchParams.get('period') === other ? ([other, usual] as const) : ([usual, other] as const);
+  const isSwitched = useLocation().searchParams.get('period') === other;
+  const period = isSwitched ? other : usual;
+  const next = isSwitched ? usual : other;
   const query = useQuery(
     [period, pool],
     (signal) => client.call('GET /v1/load/history', { query: { period, pool }, signal }),

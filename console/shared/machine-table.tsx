@@ -23,7 +23,7 @@ export function machineName({ id, name }: Pick<RunnerSummary, 'id' | 'name'>): s
 
 interface MachineTableProps {
   readonly machines: readonly RunnerSummary[];
-  /** For half the width of a page. */
+  /** Whether to leave out some columns, so that the table fits into half the width of a page. */
   readonly isShort?: boolean;
   readonly empty?: ComponentChildren;
 }

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import { formatStateCounts } from '../../src/api/wording/format.ts';
 import { toneOf } from '../ui/state.tsx';
 
-/** The shares of the states as one bar, and their numbers in words. Zeros are left out. */
+/** Shows the shares of the states as one bar, and their numbers in words. Zeros are left out. */
 export function StateCounts({ counts }: { readonly counts: Readonly<Record<string, number>> }): VNode {
   const shown = Object.entries(counts).filter(([, count]) => count > 0);
   return (
@@ -17,12 +17,9 @@ export function StateCounts({ counts }: { readonly counts: Readonly<Record<strin
   );
 }
 
-/** How jobs that have all ended did as a whole. */
+/** Returns the overall outcome of jobs that have all ended, from their numbers by state. */
 export function outcomeOf(counts: Readonly<Record<string, number>>): string {
   const states = Object.keys(counts).filter((state) => counts[state] !== 0);
-  return states.some((state) => toneOf(state) === 'bad')
-    ? 'failed'
-    : states.includes('cancelled')
-      ? 'cancelled'
-      : 'succeeded';
+  if (states.some((state) => toneOf(state) === 'bad')) return 'failed';
+  return states.includes('cancelled') ? 'cancelled' : 'succeeded';
 }

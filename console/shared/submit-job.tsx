@@ -9,7 +9,7 @@ import { navigate, pathTo } from '../routing/location.ts';
 import { Action, Field, type Values } from '../ui/action.tsx';
 
 const ROWS_MAX = 8;
-/** About as much as fits into one row of a text area. */
+/** Matches about as much text as fits into one row of a text area. */
 const ROW = /.{1,70}/g;
 const BLANK = toForm({ command: [] });
 
@@ -32,7 +32,7 @@ export function RunAgain({ job }: { readonly job: JobView }): VNode | null {
   );
 }
 
-/** For a user who may not submit to the default project. */
+/** Returns a project to fill in for a user who may not submit to the default project. */
 function projectToOffer(): { readonly project?: string } {
   const named = currentUser().grants.flatMap(({ projects }) => projects);
   const project = named.find((name) => !name.endsWith('*') && can('jobs:write', name));

@@ -13,7 +13,7 @@ import { afterEvent, jobSpans, readyTime } from './job-times.ts';
 const FIRST_PAGE_JOBS = 200;
 const PAGE_JOBS = 1000;
 export const MOST_JOBS = 50_000;
-/** With more events between two reads, as in a hidden page, all is read again instead. */
+/** After more events than this between two reads, as in a hidden page, all jobs are read again instead. */
 const MOST_EVENTS = 20_000;
 
 /** The query of `GET /v1/jobs`. Labels are given as `label`, like there, or as `labels`. */
@@ -26,7 +26,9 @@ interface JobBars extends Query<readonly Bar[]> {
   readonly preview: readonly Bar[] | undefined;
 }
 
-/** The newest `MOST_JOBS` jobs that match, oldest first. Many are read once, and then follow the events. */
+/**
+ * Reads the newest `MOST_JOBS` jobs that match, oldest first. A long list is read once, and then follows the events.
+ */
 export function useJobBars(filter: BarFilter): JobBars {
   const [, redraw] = useState({});
   const key = JSON.stringify(filter);
@@ -38,13 +40,14 @@ export function useJobBars(filter: BarFilter): JobBars {
   return { ...query, preview: query.value === undefined && query.error === null ? jobs.preview : undefined };
 }
 
+/** Holds the times of the jobs that match a filter, and updates them from events. */
 class FollowedJobs {
   preview: readonly Bar[] | undefined;
   readonly #onPreview: () => void;
   readonly #filter: Omit<BarFilter, 'labels' | 'label'> & { readonly label: string[] };
   readonly #bars = new WeakMap<JobTimesView, Bar>();
   #jobs = new Map<string, JobTimesView>();
-  /** Null: all has to be read. */
+  /** The events since the last read, or null if all jobs have to be read again. */
   #events: JobEvent[] | null = null;
 
   constructor(onPreview: () => void, { labels = {}, label = [], ...filter }: BarFilter) {
@@ -56,7 +59,7 @@ class FollowedJobs {
     this.#events = null;
   }
 
-  /** @returns whether it may concern these jobs */
+  /** Keeps an event for the next read if it may concern these jobs, and returns whether it does. */
   note(event: JobEvent): boolean {
     if (!this.#jobs.has(event.subject) && (event.job === null || !this.#mayMatch(event.job))) return false;
     if ((this.#events?.push(event) ?? 0) > MOST_EVENTS) this.forget();
@@ -103,7 +106,7 @@ class FollowedJobs {
     }
   }
 
-  /** The pages from the newest job to the one with this id. */
+  /** Reads the pages from the newest job back to the one with the id `oldest`. */
   async #list(oldest: string, signal: AbortSignal): Promise<Map<string, JobTimesView>> {
     const jobs: JobTimesView[] = [];
     let cursor: string | undefined;

@@ -10,20 +10,21 @@ import { fillPage } from './fill-page.ts';
 export type JobFilter = QueryOf<'GET /v1/jobs'>;
 
 const PAGE_SIZE = 50;
-/** It sorts after all ids. */
+/** A text that sorts after all job ids. */
 const AFTER_IDS = 'g';
 
-/** What the last read found. */
+/** What the last read of a page of jobs found. */
 interface Known {
   shown?: Page<JobView>;
-  /** Where its first request ended. */
+  /** The cursor at which the first request of that read ended. */
   border: string;
+  /** Whether no event has since concerned the jobs that are older than `border`. */
   isCurrentBelowBorder: boolean;
 }
 
 /**
- * One page of jobs, kept current. A page of rare jobs needs several requests, of which only the first is repeated for
- * new jobs.
+ * Reads one page of jobs, and keeps it current. A page of rare jobs needs several requests, of which only the first is
+ * repeated for new jobs.
  */
 export function useJobs(filter: JobFilter): Query<Page<JobView>> {
   const limit = Number(filter.limit ?? PAGE_SIZE);
@@ -57,7 +58,7 @@ export function useJobs(filter: JobFilter): Query<Page<JobView>> {
   return useQuery(['jobs', filter], read, { on });
 }
 
-/** The part of a page below an id; null if the page ends before it. */
+/** Returns the part of a page with ids below `border`, or null if the page ends before it. */
 function below(page: Page<JobView> | undefined, border: string, limit: number): Page<JobView> | null {
   if (page === undefined || border <= (page.nextCursor ?? '')) return null;
   const older = page.items.filter(({ id }) => id < border);
@@ -65,7 +66,9 @@ function below(page: Page<JobView> | undefined, border: string, limit: number): 
   return { items, nextCursor: older.length > limit ? (items.at(-1)?.id ?? null) : page.nextCursor };
 }
 
-/** Events have neither the command nor the schedule of a job. */
+/**
+ * Returns whether an event's job may match a filter. It is not certain, because events lack the command and schedule.
+ */
 function mayMatch({ job }: Extract<EventView, { kind: 'job' }>, filter: JobFilter): boolean {
   if (job === null) return false;
   const fields = ['project', 'queue', 'name', 'group', 'parent', 'runner'] as const;

@@ -9,11 +9,11 @@ import { pathTo } from '../routing/location.ts';
 import { Command, commandLine } from '../ui/command.tsx';
 import { Loaded } from '../ui/problem.tsx';
 
-/** Its place in the queue changes with every other job, which is too often to follow. */
+/** The explanation is polled, because a job's place in the queue changes with every other job, too often to follow. */
 const REFRESH_MS = 3000;
 const AREAS = { job: 'jobs', queue: 'queues', project: 'projects', pool: 'pools', runner: 'machines' } as const;
 
-/** Why a job has not started, and what would help. Nothing for a job that runs or has ended. */
+/** Shows why a job has not started, and what would help. Shows nothing for a job that runs or has ended. */
 export function WhyWaiting({ job }: { readonly job: Pick<JobView, 'id' | 'state'> }): VNode | null {
   return ['waiting', 'queued', 'assigned'].includes(job.state) ? <Explanation id={job.id} /> : null;
 }
@@ -58,7 +58,7 @@ function Help({ remedy: { text, command, subject } }: { readonly remedy: Remedy 
   );
 }
 
-/** Nothing if the user may not see that page. */
+/** Links to the page that a remedy concerns, unless the user may not see that page. */
 function LinkTo({ kind, name }: NonNullable<Remedy['subject']>): VNode | null {
   if (name === null) return can('runners:read') ? <a href={pathTo([AREAS[kind]])}>Open the {AREAS[kind]}</a> : null;
   if ((kind === 'queue' && !can('jobs:read')) || (kind === 'project' && !can('jobs:read', name))) return null;

@@ -13,7 +13,9 @@ import { type Area, AREAS, type LoadPage, type PageComponent } from './pages.ts'
 import { Sidebar } from './sidebar.tsx';
 
 const SHORT_UUID = /^[0-9a-f]{8}$/;
-/** The areas in which every id is a UUID. Users may choose the ids of builds. */
+/**
+ * The kinds of objects in the areas where every id is a UUID. Builds are missing, because users may choose their ids.
+ */
 const KINDS: Readonly<Record<string, ObjectKind>> = {
   jobs: 'job',
   groups: 'group',

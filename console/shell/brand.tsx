@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 
-/** The product's name, with two of three members: a quorum. */
+/** Shows the product's name with its logo, in which two of three members form a quorum. */
 export function Brand(): VNode {
   return (
     <span class="brand">

@@ -8,7 +8,7 @@ import { AREA_KEYS, areKeysOn, toggleKeys } from './keys.ts';
 import type { Area } from './pages.ts';
 
 const UUID = /[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/;
-/** What an id may belong to, by the path of its area. */
+/** The nouns for the objects that a UUID may belong to, by the path of their area. */
 const NOUNS = { jobs: 'job', pipelines: 'pipeline', tests: 'test run', builds: 'build', groups: 'group' };
 
 interface DialogProps {
@@ -24,7 +24,7 @@ export function JumpDialog({ areas, onClose }: DialogProps): VNode {
     text === '' || UUID.test(text.toLowerCase()) ? [] : (await import('./find-links.ts')).findLinks(text, signal),
   );
   const choices = choicesFor(text, areas, projects, error ? [] : found);
-  // Enter may come before the first choice.
+  // The user may press Enter before the first choice has arrived, so the text at that moment is remembered.
   const [entered, setEntered] = useState<string>();
   const list = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {

@@ -10,10 +10,20 @@ import { pathTo } from '../routing/location.ts';
 
 export type Link = readonly [title: string, href: string];
 
+interface SearchedKind {
+  readonly kind: ObjectKind;
+  readonly noun: string;
+  readonly scope?: Scope;
+  readonly hrefOf: (candidate: Candidate) => string;
+}
+
 const TYPING_PAUSE_MS = 250;
 
-/** A pipeline precedes its group, and a machine its member. Without a scope, it belongs to a project. */
-const PLACES: readonly { kind: ObjectKind; noun: string; scope?: Scope; hrefOf: (one: Candidate) => string }[] = [
+/**
+ * The kinds of objects that are searched, in the order of their links: a pipeline precedes its group, and a machine its
+ * member. A kind without a `scope` belongs to a project.
+ */
+const SEARCHED_KINDS: readonly SearchedKind[] = [
   { kind: 'job', noun: 'Job', hrefOf: ({ id }) => pathTo(['jobs', id]) },
   { kind: 'pipeline', noun: 'Pipeline', hrefOf: ({ id }) => pathTo(['pipelines', id]) },
   { kind: 'test run', noun: 'Test run', hrefOf: ({ id }) => pathTo(['tests', id]) },
@@ -24,13 +34,13 @@ const PLACES: readonly { kind: ObjectKind; noun: string; scope?: Scope; hrefOf: 
   { kind: 'token', noun: 'Token', scope: 'tokens:write', hrefOf: () => pathTo(['tokens']) },
 ];
 
-/** The pages of the objects that a command would accept the text for. */
+/** Returns links to the objects for which the command line would accept the text as an id or name. */
 export async function findLinks(text: string, signal: AbortSignal): Promise<readonly Link[]> {
   await sleep(TYPING_PAUSE_MS, { signal });
-  const places = PLACES.filter(({ scope }) => (scope === undefined ? canSomewhere('jobs:read') : can(scope)))
+  const kinds = SEARCHED_KINDS.filter(({ scope }) => (scope === undefined ? canSomewhere('jobs:read') : can(scope)))
     // Many jobs share a name, so names are left to their list, which shows a page at a time.
     .filter(({ kind }) => kind !== 'job' || isUuidEnd(text));
-  const found = places.map(async ({ kind, noun, hrefOf }) =>
+  const found = kinds.map(async ({ kind, noun, hrefOf }) =>
     (await findObjects(client, kind, text, { signal }))
       .slice(0, CANDIDATES_SHOWN)
       .map((one): Link => [

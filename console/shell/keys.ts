@@ -1,7 +1,7 @@
 import { navigate, pathTo } from '../routing/location.ts';
 import type { Area } from './pages.ts';
 
-/** The key after `g`, by the path of an area. */
+/** The key that opens an area after `g`, by the path of the area. */
 export const AREA_KEYS: Readonly<Record<string, string>> = {
   '': 'o',
   jobs: 'j',
@@ -19,7 +19,10 @@ export const AREA_KEYS: Readonly<Record<string, string>> = {
 const SECOND_KEY_MS = 1500;
 const KEYS_OFF = 'quorate.keysOff';
 
-/** Keys without a modifier get in the way of speech input, so they can be turned off (WCAG 2.1.4). */
+/**
+ * Returns whether shortcuts without a modifier are on. They disturb speech input, so they can be turned off (WCAG
+ * 2.1.4).
+ */
 export function areKeysOn(): boolean {
   return localStorage.getItem(KEYS_OFF) === null;
 }
@@ -29,7 +32,7 @@ export function toggleKeys(): void {
   else localStorage.removeItem(KEYS_OFF);
 }
 
-/** @returns a function that stops listening */
+/** Listens for keyboard shortcuts. Returns a function that stops listening. */
 export function followKeys(areas: readonly Area[], open: (dialog: 'jump' | 'keys') => void): () => void {
   let prefixAt = -Infinity;
   const actionOf = ({ key, timeStamp }: KeyboardEvent): (() => void) | undefined => {
@@ -45,8 +48,10 @@ export function followKeys(areas: readonly Area[], open: (dialog: 'jump' | 'keys
     const { ctrlKey, metaKey, altKey, key, target } = event;
     const isTyping = target instanceof Element && target.closest('input, textarea, select, dialog') !== null;
     if (event.defaultPrevented || isTyping || altKey) return;
-    const action = ctrlKey || metaKey ? key === 'k' && ((): void => open('jump')) : areKeysOn() && actionOf(event);
-    if (typeof action !== 'function') return;
+    let action: (() => void) | undefined;
+    if (ctrlKey || metaKey) action = key === 'k' ? (): void => open('jump') : undefined;
+    else if (areKeysOn()) action = actionOf(event);
+    if (action === undefined) return;
     event.preventDefault();
     action();
   };

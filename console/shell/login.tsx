@@ -8,7 +8,10 @@ import { Field } from '../ui/action.tsx';
 import { Problem } from '../ui/problem.tsx';
 import { Brand } from './brand.tsx';
 
-/** It is shown at the address of the page that the user wants. @param error of a single sign-on; null: none */
+/**
+ * Shows the login form, at the address of the page that the user wants.
+ * @param error The error of a failed single sign-on, or null.
+ */
 export function LoginPage({ error: first }: { readonly error: unknown }): VNode {
   const [error, setError] = useState(first);
   const { value: providers = [] } = useQuery([], async () => (await client.call('GET /v1/login')).items);

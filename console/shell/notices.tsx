@@ -11,7 +11,7 @@ const OFFERED_MEMBERS = 5;
 const OUTAGES = { unreachable: 'does not answer', quorumLost: 'has no contact with a majority of the members' };
 
 type Connection =
-  /** `news`: what has happened, until the user dismisses it. */
+  /** `news` says what has happened, until the user dismisses it. */
   | { readonly state: 'connected'; readonly news: string | null }
   | { readonly state: 'noLeader' }
   | { readonly state: keyof typeof OUTAGES; readonly others: SessionView['others'] };
@@ -97,7 +97,7 @@ function renderConnection(connection: Connection, dismiss: () => void): VNode | 
   }
 }
 
-/** Makes all links to the API downloads with the login of the user, and shows how they are doing. */
+/** Turns clicks on links to the API into downloads with the login of the user, and shows their progress or failure. */
 export function DownloadNotice(): VNode {
   const [{ name, error }, setState] = useState<{ name?: string; error?: unknown }>({});
   useEffect(() => {

@@ -1,7 +1,7 @@
 import type { ComponentType } from 'preact';
 import type { Scope } from '../../src/access/grants.ts';
 
-/** `id` is the part of the address after the area, such as the id of a job; empty for a list. */
+/** A page. `id` is the part of the address after the area, such as the id of a job, and is empty for a list. */
 export type PageComponent = ComponentType<{ readonly id: string }>;
 export type LoadPage = () => Promise<PageComponent>;
 
@@ -10,15 +10,15 @@ export interface Area {
   readonly path: string;
   readonly title: string;
   readonly heading: 'Work' | 'Capacity' | 'Settings';
-  /** Without it in any project, the area is not shown. */
+  /** The area is shown only to users who have this scope in at least one project. */
   readonly scope: Scope;
-  /** The scope is needed in the whole cluster. */
+  /** Whether the scope is needed in the whole cluster instead. */
   readonly isOfCluster?: true;
   readonly list: LoadPage;
   readonly detail?: LoadPage;
 }
 
-/** Each page is loaded when it is first opened. */
+/** All areas, in the order of the navigation. The code of each page is loaded when it is first opened. */
 export const AREAS: readonly Area[] = [
   {
     path: '',

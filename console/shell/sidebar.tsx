@@ -13,7 +13,7 @@ interface SidebarProps {
   readonly onOpen: (dialog: 'jump' | 'keys') => void;
 }
 
-/** On narrow screens it is a bar at the top, with a button that shows the rest. */
+/** Shows the navigation. On narrow screens it is a bar at the top, with a button that shows the rest. */
 export function Sidebar({ areas, current, onOpen }: SidebarProps): VNode {
   const [isOpen, setOpen] = useState(false);
   const { id, name } = currentUser();

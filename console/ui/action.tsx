@@ -8,20 +8,20 @@ import { Problem } from './problem.tsx';
 export type Values = Readonly<Record<string, string | undefined>>;
 
 export interface ActionProps {
-  /** On the button. */
+  /** The text of the button that opens the dialog. */
   readonly label: string;
-  /** Of the dialog, and of the button that confirms. Default: the label. */
+  /** The title of the dialog, and the text of the button that confirms. The default is the label. */
   readonly title?: string;
   readonly kind?: 'primary' | 'danger' | 'quiet';
-  /** The same for a terminal. It must not contain a secret. */
+  /** The equivalent command for a terminal. It must not contain a secret. */
   readonly command: string | ((values: Values) => string);
-  /** What it returns replaces the form, for results such as a new token. Otherwise the dialog closes. */
+  /** Makes the change. A returned element, such as a new token, replaces the form. Otherwise the dialog closes. */
   readonly run: (values: Values) => Promise<VNode | void>;
-  /** What will happen, and the fields. */
+  /** The explanation of what will happen, and the fields of the form. */
   readonly children?: ComponentChildren;
 }
 
-/** A button that asks before it changes something, and shows the equivalent command. */
+/** Shows a button that asks before it changes something, together with the equivalent command. */
 export function Action(props: ActionProps): VNode {
   // The page keeps reading while the dialog is open. That must change neither its fields nor what it does.
   const [opened, setOpened] = useState<ActionProps | null>(null);

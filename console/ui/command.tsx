@@ -6,12 +6,12 @@ import { quote } from '../../src/base/text.ts';
 const LONG_LENGTH = 400;
 const PLAIN_WORD = /^[\w@%+=:,./-]+$/;
 
-/** `quorate` and these words, as a shell reads them. */
+/** Returns `quorate` followed by these words, quoted for a shell. */
 export function commandLine(words: readonly string[]): string {
   return ['quorate', ...words.map((word) => (PLAIN_WORD.test(word) ? word : quote(word)))].join(' ');
 }
 
-/** Text for a terminal, with a button that copies it. */
+/** Shows text for a terminal, with a button that copies it. */
 export function Command({ text }: { readonly text: string }): VNode {
   const code = useRef<HTMLElement>(null);
   const [copied, setCopied] = useState<string | null>(null);

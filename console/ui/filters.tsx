@@ -4,20 +4,23 @@ import { inWords } from '../../src/api/wording/format.ts';
 import { navigate, pathWith, useLocation } from '../routing/location.ts';
 
 export interface Filter {
-  /** Its parameter in the address. */
+  /** The name of the filter's parameter in the address. */
   readonly name: string;
   readonly title: string;
-  /** Absent: any text. */
+  /** The values to choose from. Without them, the filter accepts any text. */
   readonly choices?: readonly string[];
 }
 
 interface FiltersProps {
   readonly filters: readonly Filter[];
-  /** They are shown on request, and while they are set. */
+  /** Further filters, which are shown on request and while they are set. */
   readonly further?: readonly Filter[];
 }
 
-/** The filters of a list. They are kept in the address, where the page reads them. `/` moves to the first text. */
+/**
+ * Shows the filters of a list. They are kept in the address, where the page reads them. The key `/` moves to the first
+ * text field.
+ */
 export function Filters({ filters, further = [] }: FiltersProps): VNode {
   const { searchParams } = useLocation();
   const [isExpanded, setExpanded] = useState(false);

@@ -6,7 +6,7 @@ interface PageProps {
   readonly title: string;
   /** The pages above this one, as text and address. */
   readonly trail?: readonly (readonly [string, string])[];
-  /** Beside the title. */
+  /** The content beside the title. */
   readonly status?: ComponentChildren;
   readonly actions?: ComponentChildren;
   readonly children: ComponentChildren;
@@ -53,7 +53,7 @@ export function Section({ title, actions, children }: SectionProps): VNode {
   );
 }
 
-/** Names with their values, in a row that wraps. Those without a value are left out. */
+/** Shows names with their values, in a row that wraps. Names without a value are left out. */
 export function Facts({ facts }: { readonly facts: Readonly<Record<string, ComponentChildren>> }): VNode {
   const shown = Object.entries(facts).filter(([, value]) => (value ?? false) !== false);
   return (
@@ -99,7 +99,7 @@ export function Tabs({ tabs }: { readonly tabs: readonly (Tab | false)[] }): VNo
   );
 }
 
-/** In place of a list without items: what would be here, and how to get it. */
+/** Stands in for a list without items, and says what would be there and how to get it. */
 export function Empty({ title, children }: { readonly title: string; readonly children?: ComponentChildren }): VNode {
   return (
     <div class="empty">
@@ -109,7 +109,7 @@ export function Empty({ title, children }: { readonly title: string; readonly ch
   );
 }
 
-/** A share of a whole as a bar, with the same in words. */
+/** Shows a share of a whole as a bar, and the same in words. */
 export function Meter({
   used,
   total,

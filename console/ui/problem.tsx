@@ -6,7 +6,7 @@ import { ApiError, UnreachableError } from '../../src/client/http/client-error.t
 import { isMissingCode, reloadForNewCode } from '../api/connection.ts';
 import type { Query } from '../api/use-query.ts';
 
-/** In place of those remedies of the guide that are only for the command line. */
+/** Replacements for those remedies of the error guide that suit only the command line, by error code. */
 const REMEDIES: Readonly<Record<string, string | null>> = {
   unauthenticated: 'log in with a valid token; an administrator can create one: quorate token create',
   tokenExpired: 'log in with a new token; an administrator can create one: quorate token create',
@@ -16,7 +16,7 @@ const REMEDIES: Readonly<Record<string, string | null>> = {
   outcomeUnknown: 'check whether it took effect before you try again',
 };
 
-/** What went wrong, and what to do next. */
+/** Shows what went wrong, and what to do next. */
 export function Problem({ error }: { readonly error: unknown }): VNode {
   const remedy = useRemedy(error);
   const message = errorMessage(error);

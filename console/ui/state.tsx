@@ -3,6 +3,7 @@ import { inWords } from '../../src/api/wording/format.ts';
 
 export type Tone = 'good' | 'bad' | 'warn' | 'active' | 'waiting' | 'off';
 
+/** The names of the states that have each tone, separated by spaces. */
 const STATES: Readonly<Record<Tone, string>> = {
   good: 'succeeded success passed ready alive active allowed cached',
   bad: 'failed incomplete notRun timedOut lost expired unreachable refused error',
@@ -33,7 +34,7 @@ export function toneOf(state: string): Tone {
 interface StateProps {
   readonly state: string;
   readonly tone?: Tone;
-  /** The word is for screen readers only. */
+  /** Whether only the icon is visible. Screen readers still get the word. */
   readonly isCompact?: boolean;
 }
 

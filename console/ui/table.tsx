@@ -4,14 +4,14 @@ import { pathWith, useLocation } from '../routing/location.ts';
 export interface Column<Row> {
   readonly title: string;
   readonly cell: (row: Row) => ComponentChildren;
-  /** `main` takes the remaining width. `actions` has a title for screen readers only. */
+  /** The `main` column takes the remaining width. The title of an `actions` column is only for screen readers. */
   readonly kind?: 'main' | 'number' | 'actions';
-  /** It is left out on narrow screens. */
+  /** Whether the column is left out on narrow screens. */
   readonly isOptional?: boolean;
 }
 
 interface TableProps<Row> {
-  /** For screen readers. */
+  /** The name of the table for screen readers. */
   readonly label: string;
   readonly rows: readonly Row[];
   readonly keyOf: (row: Row) => string;
@@ -19,7 +19,7 @@ interface TableProps<Row> {
   readonly empty?: ComponentChildren;
 }
 
-/** For up to about 100 rows. `j` and `k` move between the first links of its rows. */
+/** Shows a table of up to about 100 rows. The keys `j` and `k` move between the first links of its rows. */
 export function Table<Row>({ label, rows, keyOf, columns, empty }: TableProps<Row>): VNode {
   if (rows.length === 0) return <>{empty}</>;
   const shown = columns.filter((column) => column !== false);
@@ -53,7 +53,7 @@ export function Table<Row>({ label, rows, keyOf, columns, empty }: TableProps<Ro
   );
 }
 
-/** Links to further pages of a list, whose position is `?after=`. */
+/** Links to further pages of a list. The parameter `after` of the address holds the position. */
 export function Pager({ next }: { readonly next: string | null | undefined }): VNode | null {
   const isFirst = !useLocation().searchParams.has('after');
   if (isFirst && (next ?? null) === null) return null;

@@ -10,7 +10,7 @@ setInterval(() => {
   if (!document.hidden) for (const set of clocks) redraw(set, () => set(Date.now()));
 }, TICK_MS);
 
-/** The component is drawn again each second, together with all others that show the time. */
+/** Returns the current time. The component is drawn again each second, together with all others that show the time. */
 export function useNow(isTicking = true): number {
   const [, setNow] = useState(0);
   useEffect(() => {
@@ -20,7 +20,7 @@ export function useNow(isTicking = true): number {
   return Date.now();
 }
 
-/** `3m ago` or `in 2h`, with the exact time as its title. */
+/** Shows a time as `3m ago` or `in 2h`, with the exact time as its title. */
 export function Ago({ time }: { readonly time: string }): VNode {
   const now = useNow();
   return (
@@ -30,14 +30,14 @@ export function Ago({ time }: { readonly time: string }): VNode {
   );
 }
 
-/** Without `to`, it keeps growing. */
+/** Shows the duration between two times. While `to` is null, it keeps growing. */
 export function Span({ from, to }: { readonly from: string; readonly to: string | null }): VNode {
   const now = useNow(to === null);
   const ms = (to === null ? now : Date.parse(to)) - Date.parse(from);
   return <span class="nowrap">{to === null ? formatSeconds(ms) : formatDuration(ms)}</span>;
 }
 
-/** The duration of a build or test run, which keeps growing until it is known. */
+/** Shows the duration of a build or test run, which keeps growing until it is known. */
 export function Duration({
   of: { durationMs, startedAt },
 }: {

@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { webAddress } from '../routing/web-address.ts';
 
-/** A link to another site, whose address comes from a user. Without a usable address, only its content is shown. */
+/** Links to another site, whose address comes from a user. Without a usable address, only the content is shown. */
 export function WebLink({
   url,
   children,

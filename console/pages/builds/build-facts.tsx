@@ -9,7 +9,7 @@ export interface BuildProps {
   readonly build: InvocationView;
 }
 
-/** The event stream of the cluster does not report changes of builds. */
+/** The polling interval for builds, whose changes the event stream of the cluster does not report. */
 export const POLL_MS = 2000;
 
 export function titleOf({ command, id }: InvocationView): string {

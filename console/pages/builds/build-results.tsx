@@ -14,7 +14,7 @@ import { Pager, Table } from '../../ui/table.tsx';
 import { type BuildProps, POLL_MS } from './build-facts.tsx';
 
 const PAGE_SIZE = 50;
-/** Pieces of output, which mostly have one line. */
+/** The number of pieces of output on a page. Most pieces have one line. */
 const OUTPUT_PAGE_SIZE = 200;
 
 type ResultState = NonNullable<BuildResultView['state']>;
@@ -46,7 +46,7 @@ function useResults(build: InvocationView, filter: ResultFilter, limit = PAGE_SI
   );
 }
 
-/** Without the targets that were only given up because of these. */
+/** Lists what has failed in a build, without the targets that were only given up because of those failures. */
 export function Failures({ build }: BuildProps): VNode {
   const results = useResults(build, { state: ['failed', 'timedOut', 'flaky'] });
   return (
@@ -116,7 +116,7 @@ function ResultTable({ results, label, none }: ResultTableProps): VNode {
   );
 }
 
-/** The target of a test that fails has still been built. */
+/** Shows the state of a result. A successful target is called "built", because its test may still have failed. */
 function ResultState({ result: { kind, state = 'incomplete' } }: { readonly result: BuildResultView }): VNode {
   return kind === 'target' && state === 'succeeded' ? <State state="built" tone="good" /> : <State state={state} />;
 }

@@ -13,10 +13,10 @@ import { BazelCommand, type BuildProps, BuildState, CacheHits, POLL_MS, titleOf 
 import { Failures, Output, Results } from './build-results.tsx';
 import { BuildTable } from './builds.tsx';
 
-/** A build without events for this long may have lost its Bazel. */
+/** After this time without events, the page warns that Bazel may have been stopped. */
 const SILENCE_MS = 10 * 60_000;
 
-/** What Bazel's exit codes mean. */
+/** The meanings of Bazel's exit codes. */
 const EXITS: Readonly<Record<number, string>> = {
   1: 'the build failed',
   2: 'wrong flags or command',

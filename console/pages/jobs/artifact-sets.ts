@@ -3,7 +3,7 @@ import type { JobOrigin } from './job-origin.ts';
 
 /** Files that a job has kept for one purpose, such as its `artifacts:paths` or one kind of report. */
 export interface ArtifactSet {
-  /** The folder of the job's outputs that stands for the folder of its project. Empty: the root. */
+  /** The folder in the job's outputs that stands for the folder of its project. It is empty for the root. */
   readonly folder: string;
   readonly title: string;
   readonly items: readonly OutputItem[];
@@ -16,7 +16,7 @@ interface Layout {
   readonly internal: RegExp;
 }
 
-/** How the script of a GitLab job arranges its outputs: `layers/gitlab/rules/translate-job.ts`. */
+/** The ways in which the script of a GitLab job arranges its outputs. See `layers/gitlab/rules/translate-job.ts`. */
 const LAYOUTS: Readonly<Record<Exclude<JobOrigin['kind'], 'submitted'>, Layout>> = {
   pipeline: {
     folder: /^(?:artifacts|reports\/[^/]+)(?=\/)/,
@@ -39,7 +39,7 @@ function titleOf(folder: string): string {
   return top === 'reports' ? `Report: ${name}` : `Upload ${Number(name) + 1}`;
 }
 
-/** The path of an item as the author of the job knows it. */
+/** Returns the path of an item as the author of the job knows it. */
 export function pathInSet({ folder }: ArtifactSet, { path }: OutputItem): string {
   return folder === '' ? path : path.slice(folder.length + 1);
 }

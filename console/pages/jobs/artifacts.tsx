@@ -19,7 +19,7 @@ interface FilesProps {
   readonly attempt: number;
 }
 
-/** @param attempt its number; default: the latest */
+/** Lists the artifacts of the attempt with the given number, or by default of the latest. */
 export function Artifacts({ job, attempt }: { readonly job: JobView; readonly attempt: number | undefined }): VNode {
   const shown = job.attempts.findLast((one) => attempt === undefined || one.attempt === attempt);
   if (shown?.outputs) return <Files job={job} attempt={shown.attempt} />;

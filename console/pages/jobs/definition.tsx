@@ -34,7 +34,9 @@ const VARIABLE_COLUMNS: readonly Column<Variable>[] = [
   { title: 'Set by', isOptional: true, cell: ({ source }) => SOURCES[source] },
 ];
 
-/** Its value is null unless the job belongs to a pipeline whose plan the user may read. */
+/**
+ * Reads the definition of a job. The value is null unless the job belongs to a pipeline whose plan the user may read.
+ */
 export function useDefinition(job: JobView): Query<JobDefinitionView | null> {
   const origin = originOf(job);
   return useQuery([job.id], async (signal) =>

@@ -26,7 +26,7 @@ type Usage = NonNullable<AttemptView['usage']>;
 
 interface JobFactsProps {
   readonly job: JobView;
-  /** Null: the job belongs to no pipeline, or its plan was not read. */
+  /** The job's definition in its pipeline, or null if it belongs to none or the plan was not read. */
   readonly definition: JobDefinitionView | null;
 }
 
@@ -145,7 +145,7 @@ export function Attempts({ job }: { readonly job: JobView }): VNode {
   const { id, attempts } = job;
   // The outputs of a GitLab job also have entries that are not listed.
   const isCounted = originOf(job).kind === 'submitted';
-  // Not every machine can measure these.
+  // A column appears only if it has a value, because not every machine can measure memory and I/O.
   const bytesColumn = (title: string, of: (usage: Usage) => number | null | undefined): Column<AttemptView> | false => {
     const cell = ({ usage }: AttemptView): string => {
       const bytes = usage && of(usage);

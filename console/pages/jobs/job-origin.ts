@@ -1,13 +1,15 @@
 import type { CommitView } from '../../../src/api/views/generated-layer-types.ts';
 import type { JobView } from '../../../src/api/views/job-view.ts';
 
-/** Where a job comes from. The spec of a job of a pipeline or a GitLab server is generated from what its author wrote. */
+/** Where a job comes from. For a pipeline or a GitLab server, the spec is generated from what the author wrote. */
 export type JobOrigin =
   | { readonly kind: 'submitted' }
   | { readonly kind: 'pipeline'; readonly pipeline: string }
   | { readonly kind: 'server'; readonly id: string; readonly url: string | null; readonly commit: CommitView | null };
 
-/** The facts of a server's job show these in their own way. */
+/**
+ * The labels of a GitLab server's job that the page shows as facts of their own, and therefore not among the labels.
+ */
 export const SERVER_LABELS: ReadonlySet<string> = new Set(['gitlab.project', 'gitlab.commit', 'gitlab.author']);
 
 export function originOf({ group, parent, spec: { labels = {} } }: JobView): JobOrigin {

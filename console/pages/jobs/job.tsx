@@ -94,7 +94,7 @@ function Details({ job }: { readonly job: JobView }): VNode {
   );
 }
 
-/** For tabs whose code is loaded when they are opened. */
+/** Shows the content of a tab whose code is loaded only when it is opened. */
 function Lazy({ load }: { readonly load: () => Promise<VNode> }): VNode {
   return <Loaded query={useQuery([], load)}>{(content) => content}</Loaded>;
 }

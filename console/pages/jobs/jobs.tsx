@@ -22,7 +22,7 @@ const FILTERS: readonly Filter[] = [
   { name: 'label', title: 'Label, as a=b' },
 ];
 
-/** Links of other pages usually set these. */
+/** The filters that are usually set by links from other pages. */
 const LINKED_FILTERS: readonly Filter[] = [
   { name: 'runner', title: 'Machine' },
   { name: 'group', title: 'Group' },
@@ -54,7 +54,7 @@ export function JobsPage(): VNode {
   );
 }
 
-/** Replaces names and short ids. The node judges a text without a match. */
+/** Replaces the names and short ids in a filter with full ids. A text without a match is left for the node to judge. */
 async function withIds(filter: JobFilter, signal: AbortSignal): Promise<JobFilter> {
   const exact = { ...filter };
   for (const [name, kind] of OBJECT_FILTERS) {

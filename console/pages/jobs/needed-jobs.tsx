@@ -11,26 +11,27 @@ import { State } from '../../ui/state.tsx';
 
 const JOBS_SHOWN = 8;
 
-/** The first of the jobs that another one waits for. */
+/** The first few of the jobs that a job waits for. */
 export interface NeededJobs {
   /** `job` is undefined while it is read, and if it was never submitted or is no longer stored. */
   readonly shown: readonly { readonly name: string; readonly job: JobTimesView | undefined }[];
+  /** The number of further jobs that are not shown. */
   readonly omitted: number;
   readonly isLoaded: boolean;
 }
 
 interface Wanted {
-  /** Shown if the job is not found. */
+  /** The name to show if the job is not found. */
   readonly name: string;
   readonly filter: QueryOf<'GET /v1/job-times'>;
 }
 
-/** The jobs in the `dependsOn` of its spec. */
+/** Reads the jobs in the `dependsOn` of a job's spec. */
 export function useDependencies({ spec: { dependsOn = [] } }: JobView): NeededJobs {
   return useNeededJobs(dependsOn.map(({ job }) => ({ name: shortId(job), filter: { shortId: job } })));
 }
 
-/** The `needs` of a job of a pipeline. Where one of them was retried, the last job before this one counts. */
+/** Reads the jobs that a pipeline's job `needs`. If one of them was retried, the last job before this one counts. */
 export function useNeeds({ id, group }: JobView, names: readonly string[]): NeededJobs {
   const before = { group: group ?? undefined, cursor: id };
   return useNeededJobs(names.map((name) => ({ name, filter: { ...before, name: shorten(name) } })));

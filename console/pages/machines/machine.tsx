@@ -19,7 +19,7 @@ import { Ago } from '../../ui/time.tsx';
 
 const REFRESH_MS = 5000;
 
-/** Each job takes one request. */
+/** The number of jobs on a page. It is small because each job takes one request. */
 const PAGE_JOBS = 20;
 
 export function MachinePage({ id }: { readonly id: string }): VNode {
@@ -86,6 +86,7 @@ function Drain({ id, state, worker }: RunnerView): VNode {
 
 function Machine(runner: RunnerView): VNode {
   const { id, state, paused, worker, hosted, load, labels, running } = runner;
+  const kindIfNoWorker = hosted ? 'hosted runner' : 'member';
   return (
     <>
       {state === 'lost' && (
@@ -96,7 +97,7 @@ function Machine(runner: RunnerView): VNode {
       {paused && <p class="notice warn">It gets no jobs until its self-test succeeds: {paused.reason}</p>}
       <Facts
         facts={{
-          Kind: worker ? 'worker' : hosted ? 'hosted runner' : 'member',
+          Kind: worker ? 'worker' : kindIfNoWorker,
           Pool: worker && (
             <a
               href={
@@ -154,7 +155,10 @@ function resourceMeters({ total, free }: RunnerView): Readonly<Record<string, VN
   };
 }
 
-/** @param ids of the jobs that it had at the last look, whose events may name no runner any more */
+/**
+ * Lists the jobs that run on a machine.
+ * @param ids The jobs that the machine had when it was last read. Their later events may no longer name the runner.
+ */
 function MachineJobs({ runner, ids }: { readonly runner: string; readonly ids: readonly string[] }): VNode {
   const after = useLocation().searchParams.get('after') ?? '';
   const query = useQuery(

@@ -12,10 +12,10 @@ import { Pager } from '../../ui/table.tsx';
 
 const PAGE = 50;
 const REFRESH_MS = 5000;
-/** With more machines, jobs change so often that the list is only read at intervals. */
+/** Up to this many machines, each event refreshes the list. With more, jobs change so often that it is only polled. */
 const LIVE_MACHINES = 100;
 
-/** With more machines, the cells of the map are small. */
+/** The largest number of machines for which the map has large cells. */
 const LARGE_CELLS = 150;
 const MARKS: Readonly<Record<Condition, string>> = {
   busy: '',
@@ -80,7 +80,9 @@ function sortKey(machine: RunnerSummary): string {
   return `${machineName(machine)} ${machine.id}`;
 }
 
-/** One cell for each machine. It is a picture: the table below it serves the keyboard and screen readers. */
+/**
+ * Draws one cell for each machine. The map is only a picture: the table below it serves keyboards and screen readers.
+ */
 function MachineMap({ machines }: { readonly machines: readonly RunnerSummary[] }): VNode {
   const pools = [...Map.groupBy(machines, ({ pool }) => pool ?? '')].sort(([a], [b]) => (a < b ? -1 : 1));
   const open = ({ target }: Event): void => {
@@ -130,7 +132,7 @@ function cellTone(condition: Condition): string {
   return condition === 'idle' ? 'off' : CONDITION_TONES[condition];
 }
 
-/** Any job fills enough to be seen. */
+/** Returns how much of a machine's cell is filled. Even the smallest job fills enough to be seen. */
 function filledPercent({ jobs, cpu, cpuUsed }: RunnerSummary): number {
   return jobs === 0 ? 0 : Math.max(15, cpu > 0 ? Math.round((100 * cpuUsed) / cpu) : 100);
 }

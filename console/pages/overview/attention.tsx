@@ -20,17 +20,22 @@ interface Concern {
   readonly subject: string;
   readonly text: string;
   readonly href: string;
-  /** It makes the cluster count as degraded. */
+  /** Whether the concern makes the cluster count as degraded. */
   readonly isOfCluster?: boolean;
 }
 
-/** The worst first. */
+/** Returns what needs the attention of an operator, with the worst first. */
 export function concernsOf(situation: Situation, now: number): readonly Concern[] {
-  const all = [...ofMembers(situation), ...ofMachines(situation), ...ofStorage(situation), ...ofWork(situation, now)];
+  const all = [
+    ...concernsOfMembers(situation),
+    ...concernsOfMachines(situation),
+    ...concernsOfStorage(situation),
+    ...concernsOfWork(situation, now),
+  ];
   return all.toSorted((a, b) => Number(b.tone === 'bad') - Number(a.tone === 'bad'));
 }
 
-function* ofMembers({ cluster }: Situation): Generator<Concern> {
+function* concernsOfMembers({ cluster }: Situation): Generator<Concern> {
   if (cluster === null) return;
   const href = pathTo(['members']);
   const subjectOf = (member: string | null): string => (member === null ? 'Cluster' : `Member ${shortId(member)}`);
@@ -53,7 +58,7 @@ function* ofMembers({ cluster }: Situation): Generator<Concern> {
   }
 }
 
-function* ofMachines({ load: { runners }, pools }: Situation): Generator<Concern> {
+function* concernsOfMachines({ load: { runners }, pools }: Situation): Generator<Concern> {
   const texts = { lost: 'lost: no contact with the cluster', paused: 'paused: cannot start jobs or store their files' };
   for (const state of ['lost', 'paused'] as const) {
     const count = runners?.counts[state] ?? 0;
@@ -74,8 +79,8 @@ function* ofMachines({ load: { runners }, pools }: Situation): Generator<Concern
   }
 }
 
-/** The status does not name projects, so their limits come from another source. */
-function* ofStorage({ cluster, fullLimits }: Situation): Generator<Concern> {
+/** Yields the limits that are nearly reached. The status names no projects, so their limits come from `fullLimits`. */
+function* concernsOfStorage({ cluster, fullLimits }: Situation): Generator<Concern> {
   const warnings = (cluster?.nodeWarnings ?? []).filter(
     ({ code }) => LIMIT_CODES.has(code) && code !== 'projectNearlyFull',
   );
@@ -88,7 +93,10 @@ function* ofStorage({ cluster, fullLimits }: Situation): Generator<Concern> {
   }
 }
 
-function* ofWork({ load: { pausedQueues, oldestQueued }, pipelines }: Situation, now: number): Generator<Concern> {
+function* concernsOfWork(
+  { load: { pausedQueues, oldestQueued }, pipelines }: Situation,
+  now: number,
+): Generator<Concern> {
   for (const { name, queued } of pausedQueues) {
     const href = can('jobs:read') ? pathTo(['queues']) : pathTo(['jobs'], { queue: name, state: 'queued' });
     yield {

@@ -140,7 +140,7 @@ function Machines({ load: { runners } }: Situation): VNode | null {
   );
 }
 
-/** What a new cluster, or a new team, needs to get started. */
+/** Shows what a new cluster, or a new team, needs to get started. */
 function FirstSteps({ hasJobs, load: { runners }, pools }: Situation): VNode | null {
   const hasNoMachine = runners?.busiest.length === 0 && pools.length === 0;
   if (hasJobs && !hasNoMachine) return null;
@@ -162,7 +162,7 @@ function FirstSteps({ hasJobs, load: { runners }, pools }: Situation): VNode | n
   );
 }
 
-/** Only an empty cluster needs its code in the first view. */
+/** Loads the button that submits a job on demand, because only an empty cluster needs its code in the first view. */
 function LazySubmitJob(): VNode {
   const [button, setButton] = useState<VNode | null>(null);
   useEffect(() => {

@@ -8,16 +8,17 @@ import { type Query, useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 
 const PIPELINES = 8;
-/** As many as a cluster can have. */
+/** The largest number of pools that a cluster can have. */
 const POOLS = 256;
 const REFRESH_MS = 10_000;
-/** The page must load while the cluster has no quorum. */
+/** The reads are stale, because the page must also load while the cluster has no quorum. */
 const consistency = 'stale';
 
+/** All that the overview page shows about the cluster. */
 export interface Situation {
   readonly load: LoadView;
   readonly lastHour: { readonly finished: number; readonly failed: number; readonly unknownMinutes: number };
-  /** Null: the token may not read it, or it has not arrived yet. */
+  /** The status of the cluster, or null if the token may not read it or it has not arrived yet. */
   readonly cluster: ClusterView | null;
   readonly pools: readonly PoolView[];
   readonly pipelines: readonly PipelineView[];
@@ -26,7 +27,7 @@ export interface Situation {
   readonly hasJobs: boolean;
 }
 
-/** Only the two small answers about load are read again when jobs change. */
+/** Reads the data of the overview page. When jobs change, only the two small answers about load are read again. */
 export function useSituation(): Query<Situation> {
   const jobs = useQuery([], readJobs, { on: ({ kind }) => kind !== 'group', everyMs: REFRESH_MS });
   const cluster = useQuery([], readCluster, { on: ({ kind }) => kind === 'member', everyMs: REFRESH_MS });
@@ -68,7 +69,7 @@ async function readJobs(signal: AbortSignal): Promise<Pick<Situation, 'load' | '
   return { load, lastHour, hasJobs: items.length > 0 || nextCursor !== null };
 }
 
-/** Only the current view has the warnings of other members, but it needs a quorum. */
+/** Reads the cluster's status. Only a current read has the warnings of other members, but it needs a quorum. */
 async function readCluster(signal: AbortSignal): Promise<ClusterView | null> {
   if (!can('cluster:read')) return null;
   const local = await client.call('GET /v1/cluster', { query: { consistency }, signal });

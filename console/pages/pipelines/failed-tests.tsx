@@ -24,7 +24,10 @@ const COLUMNS: readonly Column<FailedCase>[] = [
   { title: 'Job', isOptional: true, cell: ({ job }) => <a href={pathTo(['jobs', job.id])}>{job.name}</a> },
 ];
 
-/** The first failed tests of the jobs that have failed the pipeline. @param runs the test runs of the pipeline */
+/**
+ * Lists the first failed tests of the jobs that have failed the pipeline.
+ * @param runs The test runs of the pipeline.
+ */
 export function FailedTests({
   plan,
   runs,
@@ -47,7 +50,7 @@ export function FailedTests({
   );
 }
 
-/** Each run gets an equal share, so that one with many failures does not hide the others. */
+/** Reads the failed cases. Each run gets an equal share, so that one with many failures does not hide the others. */
 async function readFailedCases(failed: readonly FailedRun[], signal: AbortSignal): Promise<readonly FailedCase[]> {
   const shown = failed.slice(0, CASES_SHOWN);
   const share = Math.floor(CASES_SHOWN / shown.length);

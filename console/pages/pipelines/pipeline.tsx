@@ -193,7 +193,10 @@ interface PipelinePictureProps {
   readonly picture: typeof Timeline;
 }
 
-/** The plan has all jobs with their needs, and the group has the attempts of those that were submitted. */
+/**
+ * Draws a pipeline's jobs. The plan has all jobs with their needs, and the group has the attempts of those that were
+ * submitted.
+ */
 function PipelinePicture({ id, plan, picture: Picture }: PipelinePictureProps): VNode {
   const submitted = useJobBars({ group: id });
   const bars = useMemo(() => {
@@ -217,7 +220,7 @@ function ownSpans({ lastAttempt }: PipelineJobView): readonly BarSpan[] {
   return [{ kind: 'running', from: Date.parse(startedAt), to: endedAt === null ? null : Date.parse(endedAt) }];
 }
 
-/** The test runs and JUnit reports of its jobs, if there are any. */
+/** Lists the test runs and JUnit reports of a pipeline's jobs, if there are any. */
 function PipelineTests({ runs: { value, error } }: { readonly runs: Query<ListPage<TestRunView>> }): VNode | null {
   if (value === undefined || value.items.length === 0) return error === null ? null : <Problem error={error} />;
   return (

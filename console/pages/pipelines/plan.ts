@@ -1,5 +1,6 @@
 import type { PipelineJobsView, PipelineJobView, TestRunView } from '../../../src/api/views/generated-layer-types.ts';
 
+/** The stages and jobs of a pipeline, from all pages of its list of jobs. */
 export type Plan = Pick<PipelineJobsView, 'stages' | 'commit' | 'items'>;
 
 /** A test run with failed tests, and the job that it belongs to. */
@@ -8,12 +9,15 @@ export interface FailedRun {
   readonly job: { readonly id: string; readonly name: string };
 }
 
-/** The jobs that have failed and were not allowed to. */
+/** Returns the jobs that have failed and were not allowed to. */
 export function failedJobs({ items }: Plan): readonly PipelineJobView[] {
   return items.filter(({ status, allowFailure }) => status === 'failed' && !allowFailure);
 }
 
-/** The runs that explain the failed jobs. Those of earlier attempts, and of jobs that a retry has replaced, do not. */
+/**
+ * Returns the test runs that explain the failed jobs, without those of earlier attempts and of jobs that a retry has
+ * replaced.
+ */
 export function failedRuns(plan: Plan, runs: readonly TestRunView[]): readonly FailedRun[] {
   return failedJobs(plan).flatMap(({ job: id, name, attempts }) =>
     id === null
@@ -24,17 +28,19 @@ export function failedRuns(plan: Plan, runs: readonly TestRunView[]): readonly F
   );
 }
 
-/** The state that the console shows. Only jobs that have started count as running. */
+/** Returns the state that the console shows for a job. Only jobs that have started count as running. */
 export function stateOf({ status, kind, startedAt }: PipelineJobView): string {
   if (status === 'running' && kind === 'script' && startedAt === null) return 'queued';
   return shownStatus(status);
 }
 
 export function shownStatus(status: string): string {
-  return status === 'blocked' ? 'waiting' : status === 'ready' ? 'pending' : status;
+  if (status === 'blocked') return 'waiting';
+  if (status === 'ready') return 'pending';
+  return status;
 }
 
-/** The jobs of the pipeline itself, or of the child of a trigger job, by stage. Stages without jobs are left out. */
+/** Groups the jobs of the pipeline itself, or of the child of a trigger job, by stage. Leaves out empty stages. */
 export function stagesOf(
   { stages, items }: Plan,
   trigger?: PipelineJobView,
@@ -47,8 +53,9 @@ export function stagesOf(
 }
 
 /**
- * The full names of the jobs that each job waits for. Of earlier stages these are only the jobs that no other of them
- * waits for, which keeps the graph readable. The first jobs of a child pipeline wait for their trigger job.
+ * Returns the full names of the jobs that each job waits for. A job without `needs` waits for the earlier stages. To
+ * keep the graph readable, it lists only those of their jobs that no other one of them waits for. The first jobs of a
+ * child pipeline wait for their trigger job.
  */
 export function needsOf(plan: Plan): ReadonlyMap<string, readonly string[]> {
   const needs = new Map<string, readonly string[]>();
@@ -58,7 +65,8 @@ export function needsOf(plan: Plan): ReadonlyMap<string, readonly string[]> {
     for (const [, jobs] of stagesOf(plan, trigger)) {
       for (const job of jobs) {
         const named = job.needs?.map((name) => [...first, name].join(' > '));
-        needs.set(job.name, named === undefined ? last : named.length === 0 ? first : named);
+        if (named === undefined) needs.set(job.name, last);
+        else needs.set(job.name, named.length === 0 ? first : named);
       }
       const needed = new Set([...new Set(jobs.map(({ name }) => needs.get(name) ?? []))].flat());
       last = [...last, ...jobs.map(({ name }) => name)].filter((name) => !needed.has(name));

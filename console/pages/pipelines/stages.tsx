@@ -15,7 +15,7 @@ const URGENT = new Set(['failed', 'manual', 'running']);
 interface StagesProps {
   readonly pipeline: PipelineView;
   readonly plan: Plan;
-  /** Shows the child pipeline of this job. */
+  /** The trigger job whose child pipeline is shown. Without one, the pipeline itself is shown. */
   readonly trigger?: PipelineJobView;
 }
 
@@ -69,7 +69,9 @@ function Card({ pipeline, job }: { readonly pipeline: PipelineView; readonly job
   const { path, kind, status, allowFailure, attempts, lastAttempt } = job;
   const isAllowed = status === 'failed' && allowFailure;
   const tone = isAllowed ? 'warn' : toneOf(stateOf(job));
-  const note = isAllowed ? 'allowed to fail' : attempts > 1 ? `attempt ${attempts}` : kind === 'trigger' && 'trigger';
+  let note: string | false = kind === 'trigger' && 'trigger';
+  if (isAllowed) note = 'allowed to fail';
+  else if (attempts > 1) note = `attempt ${attempts}`;
   const name = { class: 'card-name', title: job.name, children: path.at(-1) };
   // A trigger job only records its child, so its own duration says nothing.
   const hasTime = kind === 'script' && lastAttempt !== undefined;

@@ -12,7 +12,7 @@ import { Action, Field, type Values } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { Loaded, Problem } from '../../ui/problem.tsx';
 
-/** As many as a cluster can have. */
+/** The largest number of pools that a cluster can have. */
 const POOLS = 256;
 const EXAMPLE = { driver: { kind: 'local' }, machine: { cpu: 2, memory: '4GiB' }, max: 4, idleTime: '5m' };
 
@@ -42,7 +42,7 @@ export function PoolActions({ pool }: { readonly pool: PoolView }): VNode | null
   );
 }
 
-/** Without a pool, it creates one. */
+/** Shows the button that edits a pool or, if none is given, creates one. */
 export function SetPool({ pool }: { readonly pool?: PoolView }): VNode {
   const nameOf = ({ name = '' }: Values): string => pool?.name ?? name;
   const run = async (values: Values): Promise<void> => {
@@ -69,7 +69,10 @@ export function SetPool({ pool }: { readonly pool?: PoolView }): VNode {
   );
 }
 
-/** @param index of the settings that were edited; 0 for a new pool */
+/**
+ * Saves a pool unless someone else has changed or created it in the meantime.
+ * @param index The index of the settings that were edited, or 0 for a new pool.
+ */
 async function savePool(name: string, body: PoolRequest, index: number): Promise<void> {
   const conflict = new Error(
     index === 0
@@ -85,7 +88,7 @@ async function savePool(name: string, body: PoolRequest, index: number): Promise
   }
 }
 
-/** The page may not have the latest change yet, even if it is the user's own. */
+/** Reads a pool's settings again for editing. The page may not have the latest change yet, even the user's own. */
 function StoredSettings({ name }: { readonly name: string }): VNode {
   const query = useQuery([name], (signal) => client.call('GET /v1/pools/:name', { params: { name }, signal }));
   return (
@@ -95,7 +98,7 @@ function StoredSettings({ name }: { readonly name: string }): VNode {
   );
 }
 
-/** Its text and index are those of the moment when the dialog opened. */
+/** Shows the settings as JSON. The text and the index stay those of the moment when the dialog opened. */
 function SettingsField(props: { readonly settings: unknown; readonly index: number }): VNode {
   const [{ settings, index }] = useState(props);
   const text = JSON.stringify(settings, null, 2);
@@ -137,7 +140,7 @@ function DryRun({ nameOf }: { readonly nameOf: (values: Values) => string }): VN
   );
 }
 
-/** The server checks the fields. */
+/** Parses the settings in the form. Checking their fields is left to the server. */
 function settingsOf({ settings = '' }: Values): PoolRequest {
   try {
     return JSON.parse(settings) as PoolRequest;

@@ -21,7 +21,7 @@ export function describeMachine({ settings: { machine } }: PoolView): string {
   return [formatQuantity(cpu, 'CPU'), typeof memory === 'string' ? memory : formatSize(memory), ...gpus].join(', ');
 }
 
-/** Why the pool grows, shrinks or waits. */
+/** Returns a sentence that explains why the pool grows, shrinks or waits. */
 export function describeActivity(pool: PoolView): string {
   const { state, manager, problem, mismatch, settings, machines } = pool;
   const { min = 0, max, driver, idleTime } = settings;

@@ -16,7 +16,7 @@ import { PoolActions } from './pool-actions.tsx';
 import { describeActivity, describeMachine, PoolState, countMachines } from './pool-state.tsx';
 
 const PAGE = 50;
-/** Teams get no events about pools. */
+/** The page also polls, because teams get no events about pools. */
 const REFRESH: Refresh = { on: ({ kind }) => kind === 'pool' || kind === 'machine', everyMs: 5000 };
 
 export function PoolPage({ id: name }: { readonly id: string }): VNode {
@@ -69,9 +69,10 @@ export function PoolPage({ id: name }: { readonly id: string }): VNode {
 function Summary({ pool }: { readonly pool: PoolView }): VNode {
   const { state, problem, mismatch, settings, startMs, machineHours } = pool;
   const { driver, machine, min = 0, max, spare = 0, projects, idleTime, lifetime } = settings;
+  const toneWithoutProblem = state === 'active' ? 'off' : 'warn';
   return (
     <>
-      <div class={`notice ${(problem ?? mismatch) === null ? (state === 'active' ? 'off' : 'warn') : 'bad'}`}>
+      <div class={`notice ${(problem ?? mismatch) === null ? toneWithoutProblem : 'bad'}`}>
         <p>{describeActivity(pool)}</p>
         {problem && (
           <p>

@@ -20,7 +20,7 @@ import { Ago } from '../../ui/time.tsx';
 import { PAGE_ROWS, POLL } from './paging.ts';
 import type { Given } from './setting.ts';
 
-/** Their names are also those of the flags and of the API. */
+/** The names of the filters are also those of the command's flags and of the API's parameters. */
 const FILTERS: readonly Filter[] = [
   { name: 'principal', title: 'Who' },
   { name: 'object', title: 'Object' },
@@ -106,7 +106,7 @@ function readPage(
   return fillPage(after, PAGE_ROWS, (part) => client.audit.list({ ...query, ...part }, { signal }));
 }
 
-/** A time, or a duration before now. */
+/** Converts a time, or a duration before now, to the ISO format. */
 function timeOf(text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
   const at = /^\d{4}-/.test(text) ? Date.parse(normalizeTime(text)) : Date.now() - parseDuration(text);

@@ -145,7 +145,7 @@ function ShownOnce({ token, command }: { readonly token: string; readonly comman
   );
 }
 
-/** The node checks the names of scopes and limits. */
+/** Builds the scopes or grants of a token from the form. The node checks the names of scopes and limits. */
 function permissionsOf(given: Given): Omit<TokenRequest, 'name'> {
   const { role, access } = given;
   const projects = listOf(given['project']);

@@ -5,22 +5,24 @@ import { Action, type ActionProps, Field, type Values } from '../../ui/action.ts
 import { commandLine } from '../../ui/command.tsx';
 import { flagsOf, type Given, type Setting } from './setting.ts';
 
-/** A change of another field, or the firing of a schedule, can come between reading and saving. */
+/**
+ * How often a save is tried. A change of another field, or a schedule's firing, can come between reading and saving.
+ */
 const SAVE_TRIES = 5;
 
 interface FormActionProps extends Pick<ActionProps, 'label' | 'title' | 'kind' | 'children'> {
   readonly settings: readonly Setting[];
-  /** The words after `quorate`. */
+  /** Returns the words after `quorate` in the equivalent command. */
   readonly words: (flags: readonly string[], given: Given) => readonly string[];
   /** The flag of the setting that the command reads from its standard input. */
   readonly input?: string;
-  /** For editing: reads the settings again. Only the fields that the user changed are then given. */
+  /** Reads the settings of the edited object again. With this, only the fields that the user changed are given. */
   readonly current?: () => Promise<{ readonly settings: readonly Setting[]; readonly index: number | null }>;
-  /** The condition is that the object is as `current` has read it, or else that it is new. */
+  /** Makes the change. The condition is that the object is as `current` has read it, or else that it is new. */
   readonly run: (given: Given, condition: Condition) => Promise<VNode | void>;
 }
 
-/** An action whose fields and command both follow from a list of settings. */
+/** Shows an action whose fields and command both follow from a list of settings. */
 export function FormAction({ settings, words, input, current, run, children, ...button }: FormActionProps): VNode {
   const givenIn = (values: Values): Given =>
     Object.fromEntries(

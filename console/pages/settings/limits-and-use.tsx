@@ -6,7 +6,7 @@ import type { QueueLimitsRequest } from '../../../src/client/resources/schedulin
 import { Meter } from '../../ui/page.tsx';
 import { defined, type Given, numberOf, type Setting } from './setting.ts';
 
-// The limits of queues and projects in forms and in requests, and how much of them is used.
+// This file converts the limits of queues and projects between forms and requests, and shows how much of them is used.
 
 export const NO_LIMITS: QueueLimitsView = { running: null, cpu: null, memory: null };
 
@@ -45,7 +45,7 @@ interface UseProps {
   readonly format?: (amount: number) => string;
 }
 
-/** An amount, and how much of its limit that is. */
+/** Shows an amount, and how much of its limit that is. */
 export function Use({ used, limit, format = formatNumber }: UseProps): VNode {
   if (limit === null) return <span class={used === 0 ? 'muted' : undefined}>{format(used)}</span>;
   return <Meter used={used} total={limit} text={`${format(used)} of ${format(limit)}`} />;

@@ -15,8 +15,8 @@ import { Ago } from '../../ui/time.tsx';
 import { ClusterActions, MemberActions, RaiseLevel } from './member-actions.tsx';
 import { pageOf, POLL, usePageQuery } from './paging.ts';
 
-const WISHES = { voter: 'pinned as voter', learner: 'pinned as learner', leave: 'leaving' };
-const GRAVE = new Set(['quorumLost', 'stateDiffers']);
+const DESIRED_ROLE_TEXTS = { voter: 'pinned as voter', learner: 'pinned as learner', leave: 'leaving' };
+const SEVERE_WARNINGS = new Set(['quorumLost', 'stateDiffers']);
 
 export function MembersPage(): VNode {
   const query = useQuery([], readCluster, { ...POLL, on: ({ kind }) => kind === 'member' });
@@ -28,7 +28,10 @@ export function MembersPage(): VNode {
   );
 }
 
-/** The page matters most when there is no leader, and then only the node's own view can be read. */
+/**
+ * Reads the cluster's status, and falls back to the node's own view. The page matters most when there is no leader, and
+ * then only that view can be read.
+ */
 async function readCluster(signal: AbortSignal): Promise<ClusterView> {
   const own = await client.cluster.get({ consistency: 'stale', signal });
   return own.leader === null ? own : client.cluster.get({ signal }).catch(() => own);
@@ -45,7 +48,7 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
   return (
     <>
       {warnings.map(({ code, detail }) => (
-        <p class={GRAVE.has(code) ? 'notice bad' : 'notice warn'}>{shortenIds(detail)}</p>
+        <p class={SEVERE_WARNINGS.has(code) ? 'notice bad' : 'notice warn'}>{shortenIds(detail)}</p>
       ))}
       <Upgrade cluster={cluster} />
       <Facts
@@ -157,7 +160,7 @@ function roleOf({ id, role, wish }: MemberView, { leader, node }: ClusterView): 
   return (
     <>
       {id === leader ? <span class="strong">leader</span> : role}{' '}
-      {wish !== null && <span class="tag">{WISHES[wish]}</span>}{' '}
+      {wish !== null && <span class="tag">{DESIRED_ROLE_TEXTS[wish]}</span>}{' '}
       {id === node && <span class="tag">serves this page</span>}
     </>
   );

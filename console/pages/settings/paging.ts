@@ -2,16 +2,16 @@ import type { Page } from '../../../src/api/fields/fields.ts';
 import { useLocation } from '../../routing/location.ts';
 
 export const PAGE_ROWS = 50;
-/** For what changes without an event. */
+/** The refresh of data that changes without an event. */
 export const POLL = { everyMs: 5000 };
 
-/** The page of the list that the address names. */
+/** Returns the query for the page of a list that the address names. */
 export function usePageQuery(): { readonly limit: number; readonly cursor?: string } {
   const cursor = useLocation().searchParams.get('after');
   return { limit: PAGE_ROWS, ...(cursor !== null && { cursor }) };
 }
 
-/** One page of a list that the API returns as a whole. */
+/** Returns one page of a list that the API returns as a whole. */
 export function pageOf<Item>(all: readonly Item[], keyOf: (item: Item) => string, cursor = ''): Page<Item> {
   const rest = all.filter((item) => keyOf(item) > cursor).toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
   const last = rest.length > PAGE_ROWS ? rest[PAGE_ROWS - 1] : undefined;

@@ -175,7 +175,7 @@ function fileFlag(file: string | undefined): string[] {
   return file === undefined ? [] : ['--file', '-'];
 }
 
-/** The node checks its fields. */
+/** Parses a job spec. Checking its fields is left to the node. */
 function specOf(text: string): JobSpec {
   if (!text.startsWith('{')) throw new Error('The job must be a JSON object, such as {"command": ["make"]}.');
   return JSON.parse(text) as JobSpec;

@@ -109,7 +109,9 @@ function SecretActions({ secret: { name, project } }: { readonly secret: SecretV
   );
 }
 
-/** Without spell checking, for which some browsers send the text elsewhere. */
+/**
+ * Shows the field for a secret's value. Spell checking is off, because some browsers send the text elsewhere for it.
+ */
 function ValueField(): VNode {
   return (
     <Field title="Value" hint="It cannot be read again. The command asks for it.">
@@ -126,7 +128,7 @@ function commandOf(verb: string, { name = '', project = '' }: Values): string {
   return commandLine(['secret', verb, name.trim() || 'NAME', '--project', project.trim()]);
 }
 
-/** As on the command line, a single line loses the newline that was copied with it. */
+/** Stores a secret. As on the command line, a single line loses the newline that was copied with it. */
 async function store({ name = '', project = '', value = '' }: Values): Promise<void> {
   await client.secrets.set({ name: name.trim(), project: project.trim() }, value.replace(/^([^\n]*)\n$/, '$1'));
 }

@@ -1,17 +1,17 @@
 /** A field of a form, and the flag of the command line that means the same. */
 export interface Setting {
-  /** Without its dashes. */
+  /** The name of the flag, without its dashes. */
   readonly flag: string;
   readonly title: string;
   readonly hint?: string;
-  /** What the field contains at first. */
+  /** The initial content of the field. */
   readonly value?: string;
   readonly placeholder?: string;
   readonly choices?: readonly string[];
   readonly isRequired?: boolean;
-  /** `list`: the flag is repeated for each word. `long`: several lines. */
+  /** With `list`, the flag is repeated for each word. With `long`, the field has several lines. */
   readonly kind?: 'list' | 'long';
-  /** The command has it as an operand or on its standard input. */
+  /** Whether the command takes the value as an operand or on its standard input, instead of as a flag. */
   readonly isOperand?: true;
   /** The value of the flag that removes the setting. */
   readonly whenEmpty?: string;
@@ -19,7 +19,7 @@ export interface Setting {
   readonly heading?: string;
 }
 
-/** The texts of settings by their flags. Those that are not given are absent. */
+/** The texts that the user has entered, by the flags of their settings. A setting that was not given is absent. */
 export type Given = Readonly<Record<string, string | undefined>>;
 
 export function flagsOf(settings: readonly Setting[], given: Given): string[] {
@@ -34,18 +34,22 @@ function wordsOf(text: string): string[] {
   return text.split(/[\s,]+/).filter(Boolean);
 }
 
+/** Splits the text of a field at spaces and commas. */
 export function listOf<Word extends string = string>(text: string | undefined): Word[] | undefined {
   return text === undefined ? undefined : (wordsOf(text) as Word[]);
 }
 
-/** @throws Error for other text, because JSON would send NaN as null, which removes a limit */
+/**
+ * Parses the text of a field as a number.
+ * @throws Error if the text is no number, because JSON would send NaN as null, which removes a limit.
+ */
 export function numberOf(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   if (!/^\d{1,15}(\.\d+)?$/.test(text)) throw new Error(`"${text}" is not a number such as 4 or 0.5.`);
   return Number(text);
 }
 
-/** The object without the fields that are undefined. */
+/** Returns a copy of an object without the fields that are undefined. */
 export function defined<Fields extends object>(
   fields: Fields,
 ): { [Name in keyof Fields]?: Exclude<Fields[Name], undefined> } {

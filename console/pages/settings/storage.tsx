@@ -30,7 +30,7 @@ import { Ago } from '../../ui/time.tsx';
 import { Use } from './limits-and-use.tsx';
 import { PAGE_ROWS } from './paging.ts';
 
-/** Each read lets all members count their blobs. */
+/** The page polls rarely, because each read makes all members count their blobs. */
 const REFRESH = { everyMs: 30_000 };
 const CLUSTER_ROWS = 10;
 

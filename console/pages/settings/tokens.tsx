@@ -161,7 +161,7 @@ function describeRights({ scopes, grants = [], runners, workers }: TokenView): s
   return [...(scopes.length === 0 ? [] : [describeScopes(scopes, CLUSTER_ROLES)]), ...inProjects].join('; ');
 }
 
-/** The role that has exactly these scopes, or else the scopes. */
+/** Returns the role that has exactly these scopes, or else the scopes. */
 function describeScopes(scopes: readonly string[], roles: Readonly<Record<string, readonly string[]>>): string {
   const text = scopes.toSorted().join(' ');
   return Object.entries(roles).find(([, own]) => own.toSorted().join(' ') === text)?.[0] ?? text;

@@ -15,7 +15,7 @@ interface CaseProps extends RunProps {
 
 export function CaseLink({ run, one }: CaseProps): VNode {
   const name = qualifiedName(one);
-  // The API finds no case by a longer name.
+  // The API cannot find a case by a name that is longer than this limit, so there is no link.
   if (name.length > LIMITS.testRunTextLength) return <>{name}</>;
   return (
     <a href={pathTo(['tests', run.id], { case: name })} title={name}>
@@ -24,7 +24,7 @@ export function CaseLink({ run, one }: CaseProps): VNode {
   );
 }
 
-/** A case with the message and the output of each attempt. The first attempt that failed is open. */
+/** Shows a case with the message and the output of each attempt. The first attempt that failed is open. */
 export function CaseAttempts({ run, one, title }: CaseProps & { readonly title: ComponentChildren }): VNode {
   const { verdict, pool, attempts, omittedAttempts } = one;
   const open = Math.max(

@@ -15,15 +15,15 @@ import { longestAttemptMs } from './cases.ts';
 import { useCases } from './use-cases.ts';
 import { isCutShort, type RunProps } from './verdicts.tsx';
 
-/** A case occurs once for each pool. */
+/** The number of results that are read for a case, which occurs once for each test pool. */
 const POOLS_MAX = 20;
 
 interface NameProps extends RunProps {
-  /** `SUITE#NAME` */
+  /** The name of the case, as `SUITE#NAME`. */
   readonly name: string;
 }
 
-/** One case of a run, and its results in the other runs of the suite. */
+/** Shows one case of a run, and its results in the other runs of the suite. */
 export function CasePage({ run, name }: NameProps): VNode {
   const cases = useCases(run, { case: name, limit: POOLS_MAX });
   const { suite, project } = run;

@@ -32,7 +32,7 @@ export function Reports({ run }: RunProps): VNode {
   );
 }
 
-/** A log, such as that of a device, can be read in place. */
+/** Shows a file of a test as a download. A log, such as that of a device, can also be read in place. */
 export function Attachment(file: FileProps): VNode {
   const [isOpen, setOpen] = useState(false);
   if (!LOG_FILE.test(file.path)) return <FileLink {...file} />;
@@ -68,7 +68,10 @@ function scrollToEnd(element: HTMLElement | null): void {
   element?.scrollTo(0, element.scrollHeight);
 }
 
-/** Tests write these files, so they never open as pages, and a path cannot lead to another part of the API. */
+/**
+ * Links to a file of a run. Tests write these files, so they never open as pages, and a path cannot lead to another
+ * part of the API.
+ */
 function FileLink({ run, path, name }: FileProps): VNode {
   const parts = path.toWellFormed().split('/');
   if (parts.includes('..')) return <span>{name}</span>;

@@ -6,7 +6,7 @@ import { type Query, useQuery } from '../../api/use-query.ts';
 import { fillPage } from '../../shared/fill-page.ts';
 import { slowestCases } from './cases.ts';
 
-/** One full page of the cases of a run, kept current. */
+/** Reads one full page of the cases of a run, and keeps it current. */
 export function useCases({ id }: TestRunView, query: TestCaseQuery & { limit: number }): Query<Page<TestCaseView>> {
   return useQuery(
     [id, query],
@@ -16,7 +16,7 @@ export function useCases({ id }: TestRunView, query: TestCaseQuery & { limit: nu
   );
 }
 
-/** It examines all cases, so it is read again only when the run ends. */
+/** Reads the slowest cases of a run. That examines all cases, so it is repeated only when the run ends. */
 export function useSlowestCases({ id, state }: TestRunView, limit: number): Query<readonly TestCaseView[]> {
   return useQuery([id, state, limit], async (signal) => {
     let slowest: readonly TestCaseView[] = [];

@@ -10,11 +10,11 @@ export interface RunProps {
   readonly run: TestRunView;
 }
 
-/** Those that need attention. */
+/** The verdicts that need attention. */
 export const PROBLEMS: readonly Verdict[] = ['failed', 'notRun', 'flaky', 'quarantined'];
 export const VERDICTS: readonly Verdict[] = [...PROBLEMS, 'passed', 'skipped'];
 
-/** Whether it ended without a verdict. Its passed cases then say nothing about the suite. */
+/** Returns whether a run ended without a verdict. Its passed cases then say nothing about the suite. */
 export function isCutShort({ state }: TestRunView): boolean {
   return state !== 'running' && state !== 'passed' && state !== 'failed';
 }
@@ -23,8 +23,9 @@ export function toneIn(run: TestRunView, verdict: Verdict): Tone {
   return verdict === 'passed' && isCutShort(run) ? 'off' : toneOf(verdict);
 }
 
+/** The number of cases with one verdict, and how it is shown. */
 interface Share {
-  /** Null: the tests that have none. */
+  /** The verdict, or null for the tests that have none yet. */
   readonly verdict: Verdict | null;
   readonly count: number;
   readonly text: string;
@@ -46,7 +47,7 @@ export function countsInWords(run: TestRunView): string {
     .join(', ');
 }
 
-/** It repeats the counts beside it, so screen readers skip it. */
+/** Draws the shares of the verdicts as a bar. Screen readers skip it, because it repeats the counts beside it. */
 export function VerdictBar({ run }: RunProps): VNode {
   return (
     <span class="verdict-bar" aria-hidden="true">
