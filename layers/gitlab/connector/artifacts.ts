@@ -12,6 +12,7 @@ import { readDirectory } from '../../../node/blobs/trees/index.ts';
 import { writeZip, type ZipEntry } from '../archives/zip.ts';
 import type { PlannedArtifact } from './translation/job-spec.ts';
 
+/** The description of one artifact to upload, in the form of this version or of version 0.2. */
 export type ArtifactPlan = PlannedArtifact | (Omit<PlannedArtifact, 'folder'> & EarlierSelection);
 
 type Blobs = Pick<BlobStore, 'open'>;
@@ -27,10 +28,13 @@ interface EarlierSelection {
   readonly untracked: boolean;
 }
 
-/** Equal files must produce equal archives: GitLab recognises a repeated upload by its hash. */
+/**
+ * The fixed time of entries in an archive. Equal files must produce equal archives, because GitLab recognises a
+ * repeated upload by its hash.
+ */
 const ZIP_TIME = { mtime: new Date(Date.UTC(1980, 0, 1)), forceDosTimestamp: true };
 
-/** What belongs to an artifact of a job's outputs, relative to the project's folder. */
+/** Returns the entries of a job's outputs that belong to an artifact, with paths relative to the project's folder. */
 export async function selectEntries(
   blobs: Blobs,
   rootDigest: string,
@@ -73,17 +77,21 @@ function folderSelector(prefix: string): (path: string) => string | null {
   return (path) => (path.startsWith(prefix) ? path.slice(prefix.length) : null);
 }
 
-/** The body of the request that uploads an artifact, made while it is sent. */
+/** Returns the content type and the body of the request that uploads an artifact. The body is made while it is sent. */
 export function buildUpload(blobs: Blobs, plan: ArtifactPlan, entries: readonly ArtifactEntry[]) {
   const boundary = randomUUID();
   const isZip = plan.format === 'zip';
-  const extension = isZip ? 'zip' : plan.format === 'gzip' ? 'gz' : 'raw';
-  const filename = `${plan.name.replaceAll(/[^\w.-]/g, '_') || 'artifacts'}.${extension}`;
+  const filename = `${plan.name.replaceAll(/[^\w.-]/g, '_') || 'artifacts'}.${extensionOf(plan.format)}`;
   const content = isZip ? writeZip(toZipEntries(blobs, entries), ZIP_TIME) : concatFiles(blobs, entries, plan.format);
   return {
     contentType: `multipart/form-data; boundary=${boundary}`,
     body: formPart(boundary, filename, content),
   };
+}
+
+function extensionOf(format: string): string {
+  if (format === 'zip') return 'zip';
+  return format === 'gzip' ? 'gz' : 'raw';
 }
 
 async function* formPart(boundary: string, filename: string, content: AsyncIterable<Uint8Array>) {
@@ -114,7 +122,7 @@ function* toZipEntries(blobs: Blobs, entries: readonly ArtifactEntry[]): Generat
   }
 }
 
-/** Several reports are sent as one: the parts of a gzip file can follow each other. */
+/** Yields several reports as one. Each can be compressed alone, because a gzip file may consist of several members. */
 async function* concatFiles(
   blobs: Blobs,
   entries: readonly TreeEntry[],
@@ -131,7 +139,7 @@ async function readFile(blobs: Blobs, digest: Digest): Promise<Readable> {
   return Readable.from((await blobs.open(digest)).stream, { objectMode: false });
 }
 
-/** Returns a function from a path in the job's outputs to that in the artifact, or to null. */
+/** Returns a function that maps a path in the job's outputs to its path in the artifact, or to null if it has none. */
 function earlierSelector({ paths, exclude, untracked }: EarlierSelection): (path: string) => string | null {
   const isWanted = paths.includes('') ? () => true : pathMatcher(paths);
   const isExcluded = pathMatcher(exclude);
@@ -142,7 +150,9 @@ function earlierSelector({ paths, exclude, untracked }: EarlierSelection): (path
   };
 }
 
-/** A pattern that matches a folder stands for all that is in it. */
+/**
+ * Returns a test for whether a path matches a pattern. A pattern that matches a folder stands for all that is in it.
+ */
 function pathMatcher(patterns: readonly string[]): (path: string) => boolean {
   const all = patterns.flatMap((pattern) => pathPattern(pattern) ?? []);
   return (path) => {

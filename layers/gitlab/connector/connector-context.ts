@@ -2,7 +2,7 @@ import type { BlobStore } from '../../../node/blobs/index.ts';
 import type { LayerContext } from '../../../node/server/layer.ts';
 import type { Core, Replica } from '../../../node/server/index.ts';
 
-/** What the connector to GitLab servers uses of its member. */
+/** The parts of its member that the connector to GitLab servers uses. */
 export interface ConnectorContext extends Pick<LayerContext, 'self' | 'sealer' | 'logger' | 'folder'> {
   readonly core: { readonly jobs: Pick<Core['jobs'], 'get' | 'wait' | 'explain'>; readonly logs: Core['logs'] };
   readonly blobs: Pick<BlobStore, 'open' | 'put'>;

@@ -21,28 +21,31 @@ import type { Dependency, ReceivedJob } from './translation/received-job.ts';
 export interface DownloadOptions {
   readonly server: Pick<GitlabConnection, 'url' | 'ca'>;
   readonly blobs: Pick<BlobStore, 'put'>;
-  /** For the archives while they are read. */
+  /** The folder that holds the downloaded archives while they are read. */
   readonly folder: string;
   readonly stallMs: number;
   readonly signal: AbortSignal;
-  /** Of all artifacts together. */
+  /** The limit on the size of all artifacts together. */
   readonly maxBytes: number;
+  /** Returns whether the disk has room for a further part of an archive. */
   readonly hasRoom: () => boolean;
 }
 
 const FILES_AT_ONCE = 8;
-/** Unfinished jobs keep what they need. This is for the time before the job is submitted. */
+/**
+ * How long the stored blobs are kept. This covers the time until the job is submitted, which then keeps them itself.
+ */
 const KEPT_MS = 60 * 60_000;
-/** Of one archive, however slowly it arrives. */
+/** The longest time that the download of one archive may take, however slowly it arrives. */
 const DOWNLOAD_MAX_MS = 60 * 60_000;
 
-/** Bytes between two checks of the free disk space, which other writers use too. */
+/** The number of bytes between two checks of the free disk space, which other writers use too. */
 const ROOM_CHECK_BYTES = 16 * 1024 * 1024;
 
 /**
- * Stores the artifacts that a job gets from others as a tree.
- * @returns its root digest; null: there are none
- * @throws GitlabUnavailable; Rejection when they cannot be used
+ * Downloads the artifacts that a job gets from other jobs, and stores them as a tree.
+ * @returns The root digest of the tree, or null if the job gets no artifacts.
+ * @throws GitlabUnavailable if a later try may succeed, or Rejection if the artifacts cannot be used.
  */
 export async function fetchDependencies(job: ReceivedJob, options: DownloadOptions): Promise<string | null> {
   const wanted = job.dependencies.filter(({ artifacts_file: file }) => Boolean(file));
@@ -56,7 +59,7 @@ export async function fetchDependencies(job: ReceivedJob, options: DownloadOptio
   try {
     for (const dependency of wanted) {
       const file = join(folder, String(dependency.id));
-      await download(dependency, file, { http, budget }, options).catch(throwTrouble);
+      await download(dependency, file, { http, budget }, options).catch(rethrowAsUnavailable);
       for (const entry of await unpack(file, budget, attributes, options)) entries.set(entry.path, entry);
       await rm(file);
     }
@@ -75,7 +78,7 @@ export async function fetchDependencies(job: ReceivedJob, options: DownloadOptio
   return formatName(root);
 }
 
-/** GitLab may redirect to its object storage, which must not get the token. */
+/** Downloads the archive of one job. GitLab may redirect to its object storage, which must not get the token. */
 async function download(
   { id, name, token }: Dependency,
   file: string,
@@ -93,14 +96,17 @@ async function download(
   await pipeline(Readable.from(budget.archive(answer.body(Infinity))), createWriteStream(file), { signal });
 }
 
-/** A server that does not answer, or not completely, may do so later. */
-function throwTrouble(cause: unknown): never {
+/** Rethrows an error, as `GitlabUnavailable` if the server did not answer completely, because it may do so later. */
+function rethrowAsUnavailable(cause: unknown): never {
   if (cause instanceof Fault && cause.code === 'peerUnreachable')
     throw new GitlabUnavailable(cause.message, 0, { cause });
   throw cause;
 }
 
-/** Reads each file twice, because the store needs its hash first. @param attributes gets those of the entries */
+/**
+ * Stores the files of an archive as blobs. Each file is read twice, because the store needs its hash first.
+ * @param attributes Receives the modification times and permissions of the entries.
+ */
 async function unpack(
   file: string,
   budget: DownloadBudget,
@@ -132,13 +138,13 @@ async function unpack(
   return await Readable.from(found).map(store, { concurrency: FILES_AT_ONCE }).toArray();
 }
 
-/** Whether a file can be written there without taking the space that is reserved for the consensus log. */
+/** Returns whether a folder has room for more data without taking the space that is reserved for the Raft log. */
 export function hasRoom(folder: string): boolean {
   const room = roomNow(folder);
   return room.free - ROOM_CHECK_BYTES > reserveOf(room, BLOB_LIMITS);
 }
 
-/** What all artifacts that one job gets may have together. */
+/** Enforces the limit on the total size of the artifacts that one job gets, both as archives and unpacked. */
 class DownloadBudget {
   readonly #maxBytes: number;
   readonly #hasRoom: () => boolean;
@@ -150,12 +156,15 @@ class DownloadBudget {
     this.#hasRoom = hasRoomNow;
   }
 
-  /** Passes on an archive while it arrives. @throws Rejection; GitlabUnavailable when the disk has no room now */
+  /**
+   * Passes on an archive while it arrives, and counts its bytes.
+   * @throws Rejection if the limit is exceeded, or GitlabUnavailable if the disk has no room now.
+   */
   async *archive(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
     let unchecked = ROOM_CHECK_BYTES;
     for await (const bytes of source) {
       this.#archiveBytes += bytes.length;
-      this.#expect(this.#archiveBytes);
+      this.#checkLimit(this.#archiveBytes);
       unchecked += bytes.length;
       if (unchecked >= ROOM_CHECK_BYTES) {
         if (!this.#hasRoom()) throw new GitlabUnavailable('the disk of this node has no room for the artifacts');
@@ -165,13 +174,16 @@ class DownloadBudget {
     }
   }
 
-  /** @param bytes of another file in an archive @throws Rejection */
+  /**
+   * Counts the unpacked size of a file in an archive.
+   * @throws Rejection if the limit is exceeded.
+   */
   unpack(bytes: number): void {
     this.#fileBytes += bytes;
-    this.#expect(this.#fileBytes);
+    this.#checkLimit(this.#fileBytes);
   }
 
-  #expect(bytes: number): void {
+  #checkLimit(bytes: number): void {
     if (bytes <= this.#maxBytes) return;
     throw new Rejection('tooLarge', `the artifacts of other jobs have more than ${this.#maxBytes} bytes`);
   }

@@ -12,16 +12,16 @@ export interface GitlabAnswer {
 
 export interface GitlabRequest {
   readonly method: 'POST' | 'PUT' | 'PATCH';
-  /** After `/api/v4/`. */
+  /** The path after `/api/v4/`. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
   readonly signal: AbortSignal;
-  /** Of the answer. */
+  /** The limit on the size of the answer. */
   readonly maxBytes?: number;
 }
 
-/** Of a whole request, however slowly the server works. */
+/** The longest time that a whole request may take, however slowly the server works. */
 const REQUEST_MAX_MS = 2 * 60_000;
 const UPLOAD_MAX_MS = 60 * 60_000;
 const ANSWER_MAX_BYTES = 512 * 1024;
@@ -43,7 +43,10 @@ export function gitlabUrl({ url }: Pick<GitlabConnection, 'url'>, path: string):
   return new URL(`${url.replace(/\/+$/, '')}/api/v4/${path}`);
 }
 
-/** @param stallMs a request fails when the server neither sends nor receives anything for this long */
+/**
+ * Returns an HTTP client that trusts only the origin of a GitLab server.
+ * @param stallMs A request fails when the server neither sends nor receives anything for this long.
+ */
 export function httpClientFor({ url, ca }: Pick<GitlabConnection, 'url' | 'ca'>, stallMs: number): HttpClient {
   const { origin } = new URL(url);
   return new HttpClient({ trusts: (other) => other.origin === origin, stallMs, ca });
@@ -64,7 +67,10 @@ export class GitlabClient {
     return await this.send({ ...request, headers, body: Buffer.from(JSON.stringify(content)) });
   }
 
-  /** @throws GitlabUnavailable when it does not answer, or asks to try again later */
+  /**
+   * Sends a request and reads its whole answer.
+   * @throws GitlabUnavailable if the server does not answer, or asks to try again later.
+   */
   async send({
     method,
     path,

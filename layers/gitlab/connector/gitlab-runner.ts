@@ -28,9 +28,11 @@ import { TokenRenewal } from './token-renewal.ts';
 import { jobHandle } from './translation/received-job.ts';
 
 /**
- * GitLab fails a job that needs a feature which its runner does not name, instead of running it wrongly.
- * `two_phase_job_commit` would not save a job whose answer is lost: GitLab's `RegisterJobService` ignores that feature,
- * and marks the job as running before it answers.
+ * The features that the cluster announces as a runner. GitLab fails a job that needs a feature which its runner does
+ * not name, instead of running it wrongly.
+ *
+ * `two_phase_job_commit` is absent because it would not save a job whose answer is lost: GitLab's `RegisterJobService`
+ * ignores that feature, and marks the job as running before it answers.
  */
 const FEATURES = {
   variables: true,
@@ -57,27 +59,31 @@ const FEATURES = {
   cancel_gracefully: true,
 };
 
-/** The cluster stores less, but has to read the token of a job to refuse it. */
+/**
+ * The largest description of a job that is read. The cluster stores less, but needs a job's token even to refuse it.
+ */
 const DESCRIPTION_MAX_BYTES = 16 * 1024 * 1024;
 
-/** GitLab fails jobs of which it hears nothing for an hour. */
+/** How long the storing of a received job is retried. GitLab fails jobs of which it hears nothing for an hour. */
 const STORE_MS = 30 * 60_000;
 /** How long a node that stops waits for the jobs and tokens that it has requested. */
 const STOP_MS = 5_000;
 
 /**
- * Makes the cluster a runner of the GitLab servers in its state. The leader asks them for jobs and reports on those that
- * run. All that it needs is replicated, so the next leader continues.
+ * Makes the cluster a runner of the GitLab servers in its state. The leader asks them for jobs and reports on the jobs
+ * that run. All that the leader needs for this is replicated, so the next leader continues.
  */
 export class GitlabRunner implements Duty {
   readonly #context: ConnectorContext;
   readonly #times: GitlabTimes;
+  /** The names of the running tasks: one polls each server, and one reports on each job. */
   readonly #running = new Set<string>();
+  /** The requests for a job that are under way, with their connections. */
   readonly #requests = new Map<Promise<boolean>, GitlabConnection>();
   readonly #renewals = new Set<Promise<void>>();
   readonly #stopped = new AbortController();
   #timer: Repeating | null = null;
-  /** Null while this node does not lead. */
+  /** Aborts the tasks when the leadership ends. It is null while this node does not lead. */
   #leading: AbortController | null = null;
 
   constructor(context: ConnectorContext, times: GitlabTimes = GITLAB_TIMES) {
@@ -110,13 +116,15 @@ export class GitlabRunner implements Duty {
     this.#leading ??= new AbortController();
     const { signal } = this.#leading;
     for (const name of state.of(GitlabTables).gitlab.connections.keys())
-      this.#run(name, signal, () => this.#poll(name, signal));
+      this.#startTask(name, signal, () => this.#poll(name, signal));
     for (const key of state.of(GitlabTables).gitlab.jobs.keys())
-      this.#run(`job ${key}`, signal, () => this.#report(key, signal));
+      this.#startTask(`job ${key}`, signal, () => this.#report(key, signal));
   }
 
-  /** Starts what does not run yet. If it fails, the next review after a pause starts it again. */
-  #run(name: string, signal: AbortSignal, action: () => Promise<void>): void {
+  /**
+   * Starts a task unless one with this name is running. If it fails, the first review after a pause starts it again.
+   */
+  #startTask(name: string, signal: AbortSignal, action: () => Promise<void>): void {
     if (this.#running.has(name)) return;
     this.#running.add(name);
     const run = async (): Promise<void> => {
@@ -149,7 +157,7 @@ export class GitlabRunner implements Duty {
     const renewal = new TokenRenewal(this.#context, { times: this.#times, stopped: this.#stopped.signal });
     for (let failures = 0; ;) {
       signal.throwIfAborted();
-      // Requests for jobs wait meanwhile, because the server would refuse the old token.
+      // Requests for jobs wait during a renewal, because the server would refuse the old token.
       await this.#renewIfDue(name, renewal);
       const connection = replica.state.of(GitlabTables).gitlab.connections.get(name);
       if (connection === undefined || connection.closing === true) {
@@ -164,12 +172,12 @@ export class GitlabRunner implements Duty {
         const hasReceived = room === 'free' && (await this.#receive(connection));
         // While jobs keep arriving, the next one is requested as soon as there is room.
         if (hasReceived || room === 'full') pauseMs = Math.min(pauseMs, this.#times.reviewMs);
-        if (room === 'free') await this.#note(connection, null);
+        if (room === 'free') await this.#noteProblem(connection, null);
         failures = 0;
       } catch (error) {
         if (!(error instanceof GitlabUnavailable)) throw error;
         failures += 1;
-        await this.#note(connection, error.message);
+        await this.#noteProblem(connection, error.message);
         pauseMs = Math.max(
           error.pauseMs,
           backoffMs(failures, { minMs: this.#times.intervalMs, maxMs: this.#times.retryMaxMs }),
@@ -187,7 +195,10 @@ export class GitlabRunner implements Duty {
     await step;
   }
 
-  /** @throws GitlabUnavailable when the cluster could never run a job of the server, or may not submit it */
+  /**
+   * Returns whether the cluster has room for another job of a server.
+   * @throws GitlabUnavailable if the cluster could never run a job of the server, or may not submit it.
+   */
   #roomFor(connection: GitlabConnection): 'free' | 'full' {
     const { name, maxJobs, owner } = connection;
     const { state } = this.#context.replica;
@@ -207,7 +218,10 @@ export class GitlabRunner implements Duty {
     return hasRoomForJob(state, connection, { now, asking: [...this.#requests.values()] }) ? 'free' : 'full';
   }
 
-  /** A request continues if this node stops leading, because GitLab may already have given it a job. */
+  /**
+   * Requests a job and tracks the request. The request continues if this node stops leading, because GitLab may already
+   * have assigned a job to it.
+   */
   #receive(connection: GitlabConnection): Promise<boolean> {
     const request = this.#request(connection).finally(() => this.#requests.delete(request));
     this.#requests.set(request, connection);
@@ -215,8 +229,9 @@ export class GitlabRunner implements Duty {
   }
 
   /**
-   * Without `last_update` GitLab answers at once. A request that waits would keep the room for its job from others.
-   * @returns whether there was a new job
+   * Asks a server for one job, and stores or refuses it. The request omits `last_update` so that GitLab answers at
+   * once: a request that waits would keep the room for its job from other servers.
+   * @returns Whether there was a new job.
    */
   async #request(connection: GitlabConnection): Promise<boolean> {
     const { signal } = this.#stopped;
@@ -279,8 +294,8 @@ export class GitlabRunner implements Duty {
   }
 
   /**
-   * GitLab considers the job running from now on, so it is stored although there may be no leader at the moment, or
-   * another one. Storing it twice is the same as once.
+   * Stores a received job. GitLab already considers it running, so this is retried while there is no leader, and also
+   * works through another leader. Storing a job twice has the same effect as storing it once.
    */
   async #store(command: ReceiveGitlabJobCommand): Promise<void> {
     const deadline = performance.now() + STORE_MS;
@@ -301,7 +316,8 @@ export class GitlabRunner implements Duty {
     throw new GitlabUnavailable('its token cannot be read since the cluster was restored: connect it again');
   }
 
-  async #note({ name, problem: known }: GitlabConnection, problem: string | null): Promise<void> {
+  /** Records the current problem of a connection, or null for none, unless the state already has it. */
+  async #noteProblem({ name, problem: known }: GitlabConnection, problem: string | null): Promise<void> {
     const text = problem === null ? null : shorten(problem);
     if (text === known) return;
     await this.#context.replica.propose(SYSTEM, [{ kind: 'noteGitlabProblem', name, problem: text }]);

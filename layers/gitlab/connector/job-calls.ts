@@ -14,6 +14,7 @@ import type { PieceAnswer } from './trace.ts';
 /** GitLab accepts no further updates of the job: it was cancelled or deleted, or has ended there. */
 export class JobGone extends Error {}
 
+/** The id and token of a job at GitLab, which every request about the job needs. */
 export interface JobHandle {
   readonly id: number;
   readonly token: string;
@@ -35,22 +36,22 @@ export type GitlabResult = Pick<JobUpdate, 'failure_reason' | 'exit_code'> & {
 };
 
 /**
- * Accepted; accepted once the log is complete (202) or was sent again (412); no longer expected. After any other answer
- * GitLab does not know the end.
+ * The statuses with which GitLab may answer the end of a job: accepted (200), accepted once the log is complete (202)
+ * or was sent again (412), and no longer expected (403, 404). After any other status, GitLab does not know the end.
  */
 const END_ANSWERS: ReadonlySet<number> = new Set([200, 202, 412, 403, 404]);
 /** The longest interval that a server can ask for, in seconds. */
 const INTERVAL_MAX_S = 60;
 
-/** GitLab 19.1 has split these from `runner_system_failure`, which earlier servers get instead. */
+/** The reasons that GitLab 19.1 has split from `runner_system_failure`, which earlier servers get instead. */
 const SPECIFIC_REASONS: ReadonlySet<string> = new Set([
   'runner_configuration_error',
   'runner_external_dependency_failure',
   'runner_interrupted',
 ]);
-/** A machine begins the reason with this if it could not prepare an image. */
+/** The prefix of an attempt's reason if its machine could not prepare the image. */
 const IMAGE_PROBLEM = 'its image: ';
-/** Shells and containers report the end by a signal as this plus its number. */
+/** Shells and containers report the end by a signal as this exit code plus the signal's number. */
 const SIGNAL_EXIT_CODE = 128;
 
 const apiError = z.object({ message: z.string() }).or(z.object({ error: z.string() }));
@@ -67,7 +68,7 @@ export const SCRIPT_TIMEOUT: GitlabResult = {
   message: 'Job failed: its script ran longer than RUNNER_SCRIPT_TIMEOUT',
 };
 
-/** The requests about one job. They are retried while the server is unavailable. */
+/** Sends the requests about one job to GitLab, and retries them while the server is unavailable. */
 export class JobCalls {
   readonly #client: GitlabClient;
   readonly #job: JobHandle;
@@ -78,7 +79,7 @@ export class JobCalls {
   #isCancelled = false;
   #lastContactAt = performance.now();
 
-  /** @param onCancel a user cancelled the job, and GitLab waits for its end */
+  /** `options.onCancel` is called when a user has cancelled the job at GitLab, which then waits for its end. */
   constructor(
     client: GitlabClient,
     job: JobHandle,
@@ -106,7 +107,11 @@ export class JobCalls {
     if (performance.now() - this.#lastContactAt >= this.#times.keepAliveMs) await this.update({ state: 'running' });
   }
 
-  /** @returns the status of the answer, which is one of `END_ANSWERS` for the end of the job @throws JobGone */
+  /**
+   * Reports the state of the job.
+   * @returns The status of the answer. For the end of the job, it is one of `END_ANSWERS`.
+   * @throws JobGone
+   */
   async update(update: JobUpdate): Promise<number> {
     const { id, token } = this.#job;
     const isEnd = update.state !== 'running';
@@ -121,7 +126,10 @@ export class JobCalls {
     return answer.status;
   }
 
-  /** @throws JobGone */
+  /**
+   * Sends a piece of the log that begins at the offset `start`.
+   * @throws JobGone
+   */
   async sendLog(start: number, bytes: Uint8Array): Promise<PieceAnswer> {
     const { id, token } = this.#job;
     const headers = {
@@ -140,14 +148,21 @@ export class JobCalls {
     return { kind: 'accepted' };
   }
 
-  /** Fails a job that the cluster has not stored: GitLab would wait for it for an hour. @throws JobGone */
+  /**
+   * Fails a job that the cluster has not stored. Otherwise GitLab would wait for it for an hour.
+   * @throws JobGone
+   */
   async refuse(why: string): Promise<void> {
     const { message, ...update } = refused(why);
     await this.sendLog(0, Buffer.from(`${message}\n`));
     await this.update(update);
   }
 
-  /** @returns null, or why the server rejected it @throws GitlabUnavailable after the last of the tries */
+  /**
+   * Uploads an artifact. `begin` creates the body again for each try.
+   * @returns Why the server rejected the artifact, or null if it accepted it.
+   * @throws GitlabUnavailable after the last try.
+   */
   async upload(
     query: Readonly<Record<string, string>>,
     begin: () => { readonly contentType: string; readonly body: AsyncIterable<Uint8Array> },
@@ -168,7 +183,7 @@ export class JobCalls {
 
   /**
    * Retries an action while the server is unavailable.
-   * @throws GitlabUnavailable after the last of the tries; JobGone when it lasts too long
+   * @throws GitlabUnavailable after the last try, or JobGone if the server stays unavailable for `giveUpMs`.
    */
   async repeat<Value>(action: () => Promise<Value>, tries = Infinity): Promise<Value> {
     const giveUpAt = performance.now() + this.#times.giveUpMs;
@@ -187,6 +202,9 @@ export class JobCalls {
     await sleep(this.#times.intervalMs, { signal: this.#signal });
   }
 
+  /**
+   * Acts on what an answer says about the job: that it has ended, that it is being cancelled, or when to report next.
+   */
   async #applyStatus({ status, headers }: GitlabAnswer): Promise<void> {
     const state = headers['job-status'];
     if (status === 403 || status === 404 || state === 'canceled') throw new JobGone('GitLab has ended the job');
@@ -198,7 +216,9 @@ export class JobCalls {
   }
 }
 
-/** GitLab explains a refusal in JSON, and its Workhorse in plain text. The page of a proxy is left out. */
+/**
+ * Returns the explanation in a refusal. GitLab sends JSON, and its Workhorse plain text. A proxy's page is left out.
+ */
 function errorTextOf({ headers, body }: GitlabAnswer): string {
   const text = body.toString('utf8');
   const { data } = apiError.safeParse(parseJsonOrNull(text));
@@ -206,14 +226,20 @@ function errorTextOf({ headers, body }: GitlabAnswer): string {
   return String(headers['content-type']).startsWith('text/plain') ? text : '';
 }
 
-/** @param cause the error, which shows whether the job itself is at fault */
+/**
+ * Returns the result of a job that the cluster does not run.
+ * @param cause The error, which shows whether the job itself is at fault.
+ */
 export function refused(why: string, cause?: unknown): GitlabResult {
   const isInvalid = cause instanceof Rejection && ['invalidRequest', 'tooLarge'].includes(cause.code);
   const reason = isInvalid ? 'runner_configuration_error' : 'runner_system_failure';
   return { state: 'failed', failure_reason: reason, message: `Job failed: ${why}` };
 }
 
-/** @param reasons the failure reasons that the server supports; empty if it does not list them */
+/**
+ * Replaces a failure reason that the server does not know with a more general one.
+ * @param reasons The failure reasons that the server supports, or none if it does not list them.
+ */
 export function withKnownReason(result: GitlabResult, reasons: readonly string[]): GitlabResult {
   const { failure_reason: reason } = result;
   if (reason === undefined || reasons.includes(reason)) return result;
@@ -221,6 +247,7 @@ export function withKnownReason(result: GitlabResult, reasons: readonly string[]
   return reasons.length === 0 ? result : { ...result, failure_reason: 'unknown_failure' };
 }
 
+/** Translates the end of a final job into GitLab's terms. */
 export function toGitlabResult({ state, exitCode, signal, reason, attempts }: JobView): GitlabResult {
   if (state === 'succeeded') return { state: 'success', message: 'Job succeeded' };
   const code = exitCode === null ? {} : { exit_code: exitCode };

@@ -17,7 +17,10 @@ const LOST_LOG = 'The log was lost with the machine that ran the job';
 export interface JobLogOptions {
   readonly trace: Trace;
   readonly calls: JobCalls;
-  /** Further prefixes of tokens. Null: no tokens are masked, because version 0.2 has sent the beginning of the log. */
+  /**
+   * The prefixes of tokens to mask besides GitLab's usual ones. With null, no tokens are masked, because version 0.2
+   * has sent the beginning of the log without that.
+   */
   readonly maskPrefixes: readonly string[] | null;
   readonly times: GitlabTimes;
   readonly signal: AbortSignal;
@@ -37,6 +40,7 @@ export class JobLog {
     this.#job = job;
     this.#options = options;
     this.#log = job.log ?? { attempt: 1, start: 0 };
+    // The explanation is only a notice in the log, so a failure to get it must not stop the log.
     const explain = (id: string) => context.core.jobs.explain(id as JobId, 'stale').catch(() => null);
     this.#notices = new WaitNotices(explain, { patienceMs: LOG_PATIENCE_MS });
   }
@@ -67,7 +71,8 @@ export class JobLog {
       } catch (error) {
         if (!(error instanceof LogLost) && !(error instanceof Fault)) throw error;
         logger.debug({ err: error, job: this.#job.job }, 'the log of a GitLab job is read again');
-        // GitLab has lost what was before this attempt. After a notice, the start is already that of the next one.
+        // GitLab has lost a part of the log before this attempt, so the attempt's log is moved to the end of what
+        // remains. If a notice was written, the stored start is already that of the next attempt, and stays.
         if (trace.known < this.#log.start && this.#log.attempt <= current)
           await this.#beginLog({ attempt: current, start: trace.known });
         await calls.pause();
@@ -76,7 +81,10 @@ export class JobLog {
     }
   }
 
-  /** @throws LogLost */
+  /**
+   * Sends the line that says how the job ended.
+   * @throws LogLost
+   */
   async sendLastLine(line: Uint8Array): Promise<void> {
     const { trace } = this.#options;
     const hasOutput = trace.end > this.#log.start;
@@ -89,7 +97,7 @@ export class JobLog {
     }
   }
 
-  /** Writes why the job gets no machine for this attempt. */
+  /** Writes to the log why the job gets no machine for this attempt. */
   async #explainWait(attempt: number): Promise<void> {
     const { trace, times } = this.#options;
     const now = performance.now();
@@ -97,7 +105,8 @@ export class JobLog {
     this.#explainedAt = now;
     for (const notice of await this.#notices.check({ jobs: [{ id: this.#job.job }] }, now)) {
       const text = Buffer.from(`${describeNotice(notice).join('\n')}\n`);
-      // In the other order, the next leader could mistake the notice for output, and omit as much of that.
+      // The new start is stored before the notice is sent. In the other order, the next leader could mistake the notice
+      // for output, and omit as many bytes of the output.
       await this.#beginLog({ attempt, start: trace.end + text.length });
       try {
         await trace.write(text);
@@ -121,13 +130,13 @@ export class JobLog {
     } catch (error) {
       if (!(error instanceof Fault) || error.code !== 'logUnavailable') throw error;
       const { finalAt, attempts } = await readJobView(this.#context.core, this.#job.job);
-      // Its machine may come back.
+      // The machine that has the log may come back, as long as this attempt is the last of an unfinished job.
       if (finalAt === null && !attempts.some((other) => other.attempt > attempt)) throw error;
       await trace.append(Buffer.from(`${LOST_LOG}\n`));
     }
   }
 
-  /** Waits for another attempt. @returns its number; null: the job is final */
+  /** Waits for an attempt after `last`. Returns its number, or null if the job is final. */
   async #attemptAfter(last: number): Promise<number | null> {
     const { calls, signal } = this.#options;
     for (;;) {
@@ -140,7 +149,10 @@ export class JobLog {
     }
   }
 
-  /** Stored before the first byte is sent, so that the next leader neither repeats nor omits any. */
+  /**
+   * Stores where the log of an attempt starts in GitLab's log. This must precede its first byte, so that the next
+   * leader neither repeats nor omits any.
+   */
   async #beginLog(log: LogStart): Promise<void> {
     const { connection, id } = this.#job;
     const command = { kind: 'noteGitlabLog', connection, id, ...log } as const;
@@ -148,7 +160,10 @@ export class JobLog {
     this.#log = log;
   }
 
-  /** The script writes only to standard output. What its services and its entrypoint wrote to the other follows it. */
+  /**
+   * Yields the standard output of an attempt, and then its standard error. The script writes only to the former, while
+   * its services and its entrypoint also write to the latter.
+   */
   async *#readLog(attempt: number): AsyncGenerator<Uint8Array, void> {
     for (const stream of ['stdout', 'stderr'] as const) {
       const query = { stream, follow: true, tail: null, attempt } as const;
@@ -158,7 +173,10 @@ export class JobLog {
   }
 }
 
-/** @throws JobGone when the job was purged */
+/**
+ * Reads the current state of a job in the cluster.
+ * @throws JobGone if the job was purged.
+ */
 export async function readJobView(core: ConnectorContext['core'], id: JobId): Promise<JobView> {
   try {
     return await core.jobs.get(id, 'linearizable');

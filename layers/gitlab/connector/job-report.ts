@@ -29,7 +29,7 @@ import { Trace } from './trace.ts';
 import { type Target, toJobSpec } from './translation/job-spec.ts';
 import { failureReasonsOf, jobHandle, readJob, type ReceivedJob } from './translation/received-job.ts';
 
-/** What is kept of a job once it is submitted. */
+/** What is kept of a job's description once the job is submitted. */
 interface JobFacts extends JobHandle {
   readonly artifacts: readonly ArtifactPlan[];
   /** The reasons for failures that the server knows. */
@@ -39,11 +39,11 @@ interface JobFacts extends JobHandle {
   readonly hasScriptTimeout?: boolean;
 }
 
-/** To send artifacts, or to get those of other jobs. */
+/** How often the upload of an artifact, or the download of those of other jobs, is tried. */
 const ARTIFACT_TRIES = 5;
 
 /**
- * Takes a job of GitLab from where the replicated state says it is to its end: submits it, sends its log and its
+ * Carries a job of GitLab from its stage in the replicated state to its end: submits it, sends its log and its
  * artifacts, and reports the result until the server accepts it. Any node can continue this at any time.
  */
 export class JobReport {
@@ -65,7 +65,10 @@ export class JobReport {
     this.#signal = signal;
   }
 
-  /** @throws when this node cannot continue; the job stays in the state then */
+  /**
+   * Reports on the job until its end, and then removes it from the state.
+   * @throws If this node cannot continue. The job then stays in the state.
+   */
   async run(): Promise<void> {
     try {
       await this.#report(this.#open());
@@ -77,7 +80,10 @@ export class JobReport {
     await this.#end('forget');
   }
 
-  /** @throws JobGone when it was encrypted for another cluster */
+  /**
+   * Decrypts what is stored of the job: its description or, once it is submitted, its `JobFacts`.
+   * @throws JobGone if that was encrypted for another cluster.
+   */
   #open(): unknown {
     try {
       return JSON.parse(this.#context.sealer.open(jobFactsName(this.#job.job), this.#job.sealed));
@@ -112,6 +118,7 @@ export class JobReport {
     const giveUpAt = performance.now() + this.#times.giveUpMs;
     for (;;) {
       const sum = trace.sum;
+      // With 202, GitLab has yet to process the log. With 412, it needs the whole log again.
       const status = await calls.update({ ...update, ...(sum && { checksum: sum.checksum, output: sum }) });
       if (status !== 202 && status !== 412) return;
       if (performance.now() > giveUpAt) throw new JobGone('GitLab did not accept its result in time');
@@ -123,7 +130,7 @@ export class JobReport {
     }
   }
 
-  /** @returns why the cluster cannot run the job, if that is so */
+  /** Submits the job with the artifacts that it needs. Returns its facts, or the result to report if it cannot run. */
   async #submit(stored: unknown, calls: JobCalls): Promise<JobFacts | GitlabResult> {
     const { blobs, folder, replica } = this.#context;
     const { ca } = this.#connection;
@@ -144,7 +151,7 @@ export class JobReport {
       const dependencies = calls.isCancelled
         ? null
         : await calls.repeat(() => fetchDependencies(job, options), ARTIFACT_TRIES);
-      // That may have taken long.
+      // The download may have taken long, so the job may have been cancelled at GitLab in the meantime.
       if (dependencies !== null) await calls.update({ state: 'running' });
       if (calls.isCancelled) return withKnownReason(CANCELLED, failureReasonsOf(stored));
       const target = { id: this.#job.job, connection: this.#connection, dependencies, level: levelOf(replica.state) };
@@ -154,7 +161,10 @@ export class JobReport {
     }
   }
 
-  /** @throws Rejection if the cluster cannot run the job */
+  /**
+   * Translates the job, and submits it with its secrets.
+   * @throws Rejection if the cluster cannot run the job.
+   */
   async #submitFor(target: Target, job: ReceivedJob): Promise<JobFacts> {
     const { sealer } = this.#context;
     const { spec, secrets, ...plans } = toJobSpec(job, target);
@@ -175,19 +185,21 @@ export class JobReport {
     } catch (error) {
       const isRefused = error instanceof Rejection && ['forbidden', 'infeasible', 'needsUpgrade'].includes(error.code);
       if (!isRefused || !isPrivileged(spec)) throw error;
-      // Many configurations give the service docker:dind to jobs that do not use it.
+      // The job is tried again without privileges, because many configurations give the service docker:dind to jobs
+      // that do not use it.
       return await this.#submitFor({ ...target, whyUnprivileged: error.message }, job);
     }
   }
 
+  /** Uploads the artifacts of a final job and returns its result. A failed upload fails the job. */
   async #resultOf({ artifacts, reasons, hasScriptTimeout }: JobFacts, calls: JobCalls): Promise<GitlabResult> {
     const job = await readJobView(this.#context.core, this.#job.job);
     const result = hasScriptTimeout && job.exitCode === SCRIPT_TIMED_OUT ? SCRIPT_TIMEOUT : toGitlabResult(job);
-    const left = job.attempts.at(-1)?.outputs?.rootDigest ?? null;
+    const outputs = job.attempts.at(-1)?.outputs?.rootDigest ?? null;
     const isWanted = ({ when }: ArtifactPlan): boolean =>
       when === 'always' || (when === 'on_success') === (result.state === 'success');
     let problem: string | null = null;
-    for (const plan of artifacts.filter(isWanted)) problem ??= await this.#upload(plan, left, calls);
+    for (const plan of artifacts.filter(isWanted)) problem ??= await this.#upload(plan, outputs, calls);
     if (problem === null) return withKnownReason(result, reasons);
     const final: GitlabResult =
       result.state === 'failed'
@@ -196,11 +208,11 @@ export class JobReport {
     return withKnownReason(final, reasons);
   }
 
-  /** @returns null, or why the artifact is not at GitLab */
-  async #upload(plan: ArtifactPlan, left: string | null, calls: JobCalls): Promise<string | null> {
+  /** Uploads one artifact from the outputs with this root digest. Returns why that failed, or null. */
+  async #upload(plan: ArtifactPlan, outputs: string | null, calls: JobCalls): Promise<string | null> {
     const { blobs } = this.#context;
     try {
-      const entries = left === null ? [] : await selectEntries(blobs, left, plan);
+      const entries = outputs === null ? [] : await selectEntries(blobs, outputs, plan);
       // The script has warned about each path without files.
       if (entries.length === 0) return null;
       const query = {
@@ -216,8 +228,8 @@ export class JobReport {
   }
 
   /**
-   * The reason to fail a job that the cluster cannot handle, since it would fail again at the next node.
-   * @throws the error if the cause is this cluster, or GitLab accepts no further updates
+   * Returns the message with which to fail a job after an error that would occur again at the next node.
+   * @throws The error itself, if its cause is this cluster or GitLab accepts no further updates.
    */
   #reasonOf(error: unknown): string {
     if (error instanceof Fault || error instanceof JobGone || this.#signal.aborted) throw error;

@@ -1,4 +1,4 @@
-/** GitLab's tokens begin with one of these. A server may name further ones. */
+/** The prefixes with which GitLab's tokens begin. A server may name further ones. */
 const TOKEN_PREFIXES = [
   ...['pat', 'oas', 'dt', 'rt', 'rtr', 'cbt', 'ptt', 'ft', 'imt', 'agent', 'soat', 'ffct', 'tok'].map(
     (kind) => `gl${kind}-`,
@@ -54,7 +54,7 @@ export async function* maskTokens(
   yield Buffer.from(held, 'latin1');
 }
 
-/** The longest end of the text with which a marker begins. */
+/** Returns the longest end of the text that could be the beginning of a marker. */
 function beginningOfMarker(text: string, markers: readonly string[]): string {
   const longest = Math.max(...markers.map(({ length }) => length));
   for (let end = text.slice(-longest); end !== ''; end = end.slice(1)) {

@@ -13,19 +13,19 @@ import { type ClusterState, machinesOf, settingsOf } from '../../../src/state/in
 import { findLimit, nothingWaitsAhead } from '../../../src/state/placement/index.ts';
 import { GitlabTables } from '../state/tables.ts';
 
-/** For how long room is kept for a job that is not submitted yet. It may need hours to get the artifacts of others. */
+/** How long room is reserved for a job that is not submitted yet. Its download of artifacts may take hours. */
 const KEPT_MS = 10 * 60_000;
 
-/** What is known about a job before the server has sent it. */
+/** Returns the plan that is assumed for a job before the server has sent it. */
 export function usualPlanOf({ template, defaultImage: image }: GitlabConnection): JobPlan {
   const isolation = image === undefined ? (template.isolation ?? 'sandbox') : undefined;
   return planOf({ ...template, isolation, image, command: ['true'] });
 }
 
 /**
- * Whether one more job of this server could start now, or on a machine that a pool would add for it. GitLab counts the
- * timeout of a job from its request on, and gives it to no other runner.
- * @param asking the connections whose requests for a job are under way
+ * Returns whether one more job of this server could start now, or on a machine that a pool would add for it. A job is
+ * requested only then, because GitLab counts its timeout from the request on, and gives it to no other runner.
+ * @param asking The connections whose requests for a job are under way.
  */
 export function hasRoomForJob(
   state: ClusterState,
@@ -50,14 +50,14 @@ export function hasRoomForJob(
   const pools = next.pools.filter((name) => {
     const pool = state.pools.get(name);
     if (pool === undefined || problemOf(pool, machinesOf(state, name), now) === null) return true;
-    // Only a machine shows that a problem is over, and one job is enough to have it started.
+    // Only a new machine shows that a pool's problem is over, and one waiting job is enough to have it started.
     return !ahead.some((one) => one.jobs > 0 && one.pools.includes(name));
   });
   if (pools.length === 0 && !isFirst) return false;
 
   const before = decide({ ...input, waiting: ahead }).waiting;
   const after = decide({ ...input, waiting: [...ahead, { ...next, pools }] }).waiting;
-  // The next job is likely to be like those of the same server that find no room.
+  // The next job is likely to resemble the queued jobs of the same server, so it has no room if one of them has none.
   if (queued.some((job) => job.isOwn && !isServed(before.get(waitingClassKey(state, job.plan))))) return false;
   const outlook = after.get(next.key);
   const used = outlook?.kind === 'coming' ? outlook.coming.map(({ pool }) => pool) : pools;
@@ -66,7 +66,7 @@ export function hasRoomForJob(
   return isServed(outlook) && !ahead.some(isDisplaced);
 }
 
-/** The connection of each job that will soon be queued. */
+/** Returns the connection of each received job that will soon be queued. */
 function sendersOfUnqueued(state: ClusterState, now: Timestamp): GitlabConnection[] {
   const { jobs } = state;
   const { gitlab } = state.of(GitlabTables);
@@ -84,7 +84,9 @@ function isWithinLimits(state: ClusterState, plan: JobPlan, ahead: readonly JobP
   return limit === null && settingsOf(state, plan.queue).state !== 'paused';
 }
 
-/** `buildPoolInput` leaves out the runners of a cluster without pools. */
+/**
+ * Builds the input of the pools' decision, and adds the runners, which `buildPoolInput` omits if there are no pools.
+ */
 function inputOf(state: ClusterState, now: Timestamp): PoolInput {
   const input = buildPoolInput(state, now);
   if (input.pools.length > 0) return input;

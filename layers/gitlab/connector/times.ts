@@ -1,16 +1,16 @@
 import { CHECK_EVERY_MS } from '../../../src/api/wording/wait-notices.ts';
 
-/** How patient the cluster is with GitLab servers. */
+/** The intervals and timeouts of the connector to GitLab servers. */
 export interface GitlabTimes {
   /** How soon the leader notices a new server, and that there is room for another job. */
   readonly reviewMs: number;
-  /** Between two requests for a job, and between two pieces of a log unless the server sets an interval. */
+  /** The pause between two requests for a job, and between two pieces of a log unless the server sets an interval. */
   readonly intervalMs: number;
-  /** GitLab hears of a job that writes nothing at least this often. */
+  /** The longest time between two updates of a job that writes nothing. */
   readonly keepAliveMs: number;
-  /** Between two checks of why a job has no machine. */
+  /** The pause between two checks of why a job has no machine. */
   readonly explainMs: number;
-  /** The first pause after a failed request. It doubles up to the longest. */
+  /** The first pause after a failed request. It doubles up to `retryMaxMs`. */
   readonly retryMs: number;
   readonly retryMaxMs: number;
   /** A request fails when the server does nothing for this long. */

@@ -26,7 +26,7 @@ export class TokenRenewal {
   /** The stored token whose expiry was asked for last, and when to ask again. */
   #asked: { readonly sealed: string; readonly againAt: number } | null = null;
 
-  /** @param stopped aborted when the node stops. The end of its leadership must not interrupt a renewal. */
+  /** `stopped` is aborted when the node stops. The end of its leadership must not interrupt a renewal. */
   constructor(
     context: ConnectorContext,
     { times, stopped }: { readonly times: GitlabTimes; readonly stopped: AbortSignal },
@@ -36,7 +36,10 @@ export class TokenRenewal {
     this.#stopped = stopped;
   }
 
-  /** Does what is due. A failure of the server is only logged, because the token may still get jobs. */
+  /**
+   * Learns when the token expires, or renews it if that is due. A failure of the server is only logged, because the
+   * token may still get jobs.
+   */
   async advance(connection: GitlabConnection): Promise<void> {
     const { replica, sealer, logger } = this.#context;
     const token = clusterHas(replica.state, 'gitlabTokenRenewal') ? openToken(sealer, connection) : null;
@@ -69,14 +72,18 @@ export class TokenRenewal {
     const answer = await this.#send(connection, 'reset_authentication_token', token);
     const value = resetAnswer.safeParse(parseJsonOrNull(answer.body.toString('utf8'))).data?.token;
     if (value === undefined) throw new GitlabUnavailable('its answer contains no token');
-    // If the clock of this node is ahead, every token seems to have expired.
+    // If the clock of this node is ahead, every token seems to have expired. So the next renewal waits until `retryAt`.
     const renewAt = renewalTimeOf(answer, Date.now());
-    await this.#keep(name, token, { ...token, value, renewAt: renewAt === null ? null : Math.max(renewAt, retryAt) });
+    await this.#storeRenewed(name, token, {
+      ...token,
+      value,
+      renewAt: renewAt === null ? null : Math.max(renewAt, retryAt),
+    });
     this.#context.logger.info({ connection: name }, 'renewed the token of a GitLab runner');
   }
 
   /** Stores the new token through any leader, unless a user has removed the connection or given it another token. */
-  async #keep(name: string, old: RunnerToken, renewed: RunnerToken): Promise<void> {
+  async #storeRenewed(name: string, old: RunnerToken, renewed: RunnerToken): Promise<void> {
     const { replica, sealer, logger } = this.#context;
     const deadline = performance.now() + this.#times.giveUpMs;
     for (;;) {
@@ -94,14 +101,20 @@ export class TokenRenewal {
     }
   }
 
-  /** @throws Rejection `conflict` if the stored token has changed since the connection was read */
+  /**
+   * Replaces the stored token of a connection.
+   * @throws Rejection `conflict` if the stored token has changed since the connection was read.
+   */
   async #replace({ name, sealed: previous }: GitlabConnection, token: RunnerToken): Promise<void> {
     const { replica, sealer } = this.#context;
     const sealed = sealToken(sealer, name, token);
     throwIfRefused(await replica.propose(SYSTEM, [{ kind: 'replaceGitlabToken', name, previous, sealed }]));
   }
 
-  /** @throws GitlabUnavailable unless the server accepts the request */
+  /**
+   * Sends the token to an endpoint of the server.
+   * @throws GitlabUnavailable unless the server accepts the request.
+   */
   async #send(
     connection: GitlabConnection,
     action: Parameters<typeof sendToken>[1],

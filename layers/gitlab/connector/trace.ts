@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 
-/** GitLab accepts at most a mebibyte in one request. */
+/** The largest piece of a log in one request. GitLab accepts at most a mebibyte. */
 const PIECE_BYTES = 512 * 1024;
 
 /** How often a server may reject the offset of one piece. */
@@ -10,7 +10,7 @@ const MISPLACED_MAX = 5;
 /** The response to a piece: the server accepted it, or expects the next one at `size`. */
 export type PieceAnswer = { readonly kind: 'accepted' } | { readonly kind: 'misplaced'; readonly size: number };
 
-/** The server lost a part of the log that was sent before. It has to be read again. */
+/** The server has lost a part of the log that was sent before, so the log has to be read again. */
 export class LogLost extends Error {}
 
 /**
@@ -19,11 +19,11 @@ export class LogLost extends Error {}
  */
 export class Trace {
   readonly #send: (start: number, bytes: Uint8Array) => Promise<PieceAnswer>;
-  /** Bytes that GitLab has, as far as this node knows. */
+  /** The number of bytes that GitLab has, as far as this node knows. */
   #known = 0;
-  /** Where in GitLab's log the one that is written begins. */
+  /** The offset in GitLab's log at which the log that is being written begins. */
   #start = 0;
-  /** Where in GitLab's log the next byte that is written belongs. */
+  /** The offset in GitLab's log of the next byte that is written. */
   #end = 0;
   #checksum = 0;
 
@@ -31,7 +31,7 @@ export class Trace {
     this.#send = send;
   }
 
-  /** What is written next is a log from its beginning. @param start where that is in GitLab's log */
+  /** Declares that the next write is the beginning of a log, which has the offset `start` in GitLab's log. */
   restart(start: number): void {
     this.#start = start;
     this.#end = start;
@@ -52,13 +52,16 @@ export class Trace {
     return this.#end;
   }
 
-  /** For the final report. Null: this node does not know all of the log. */
+  /** The checksum and size of the log for the final report, or null if this node does not know all of the log. */
   get sum(): { readonly checksum: string; readonly bytesize: number } | null {
     if (this.#start > 0) return null;
     return { checksum: `crc32:${this.#checksum.toString(16).padStart(8, '0')}`, bytesize: this.#end };
   }
 
-  /** @throws LogLost */
+  /**
+   * Writes the next bytes of the log, and sends those that GitLab lacks.
+   * @throws LogLost
+   */
   async write(bytes: Uint8Array): Promise<void> {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) await this.#writePiece(bytes.subarray(at, at + PIECE_BYTES));
   }
@@ -76,7 +79,10 @@ export class Trace {
     }
   }
 
-  /** Adds a line after whatever GitLab has, because the log that was written cannot be read to its end. @throws LogLost */
+  /**
+   * Adds a line after whatever GitLab has, for when the log that was written cannot be read to its end.
+   * @throws LogLost
+   */
   async append(bytes: Uint8Array): Promise<void> {
     for (let tries = 0; tries <= MISPLACED_MAX; tries += 1) {
       const from = this.#known;
@@ -89,14 +95,17 @@ export class Trace {
   }
 }
 
-/** Combines what arrives within a pause, up to `maxBytes` and a little more. Yields nothing as an empty array. */
+/**
+ * Combines the chunks that arrive within a pause, until they reach `maxBytes`. Yields an empty array after a pause in
+ * which nothing has arrived.
+ */
 export async function* inBatches(
   source: AsyncIterable<Uint8Array>,
   { maxBytes, pauseMs }: { readonly maxBytes: number; readonly pauseMs: () => number },
 ): AsyncGenerator<Uint8Array, void> {
   const iterator = source[Symbol.asyncIterator]();
   let next = iterator.next();
-  // It may reject before it is awaited.
+  // The promise may reject before it is awaited below, which must not count as an unhandled rejection.
   next.catch(() => undefined);
   try {
     for (;;) {
@@ -115,6 +124,7 @@ export async function* inBatches(
           held.push(got.value);
           size += got.value.length;
           next = iterator.next();
+          // The error is not lost: it is thrown where the promise is awaited.
           next.catch(() => undefined);
         }
       } finally {
@@ -123,7 +133,7 @@ export async function* inBatches(
       yield Buffer.concat(held);
     }
   } finally {
-    // Not awaited: a log that is followed returns only once something is written.
+    // This is not awaited, because a log that is followed returns only once something is written.
     iterator.return?.().catch(() => undefined);
   }
 }

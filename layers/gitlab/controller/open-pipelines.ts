@@ -21,12 +21,12 @@ const IDLE_MS = 60_000;
 /** How often playing or retrying is attempted while other clients change the decisions of the same pipeline. */
 const MAX_TRIES = 10;
 
-/** Pipelines follow the log directly, because each delay postpones a job. */
+/** The duty that advances pipelines. It follows the log directly, because each delay postpones a job. */
 export interface Pipelines extends Duty {
   readonly evaluation: PipelineEvaluation;
 }
 
-/** Makes a node advance pipelines while it leads, and answer requests about their jobs. It starts no thread yet. */
+/** Makes a node advance pipelines while it leads, and answer requests about their jobs. Starts no thread yet. */
 export function openPipelines(context: PipelineContext): Pipelines {
   const threads: PipelineThreads = new PipelineThreads(
     { node: () => controllers.calls, logger: context.logger },

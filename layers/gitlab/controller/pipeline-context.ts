@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
 import type { Replica, SecretSealer, TokenService } from '../../../node/server/index.ts';
 
-/** What the controllers of pipelines use of their member. */
+/** The parts of their member that the controllers of pipelines use. */
 export interface PipelineContext {
   readonly replica: Pick<Replica, 'isLeader' | 'state' | 'propose' | 'barrier'> & {
     readonly applier: { readonly applied: number };
@@ -9,6 +9,6 @@ export interface PipelineContext {
   readonly tokens: Pick<TokenService, 'lend' | 'lendReader'>;
   readonly sealer: Pick<SecretSealer, 'open'>;
   readonly logger: Logger;
-  /** Where programs of this machine reach the API. */
+  /** The URL at which programs on this machine reach the API. */
   readonly url: string;
 }

@@ -15,30 +15,33 @@ import type { PipelineContext } from './pipeline-context.ts';
 import { type Activity, type PipelineThreads, Unevaluable } from './pipeline-threads.ts';
 import type { Driving, Progress, ThreadCalls } from './thread/calls.ts';
 
-/** After an error, which may have been temporary. */
+/** The backoff after an error, which may have been temporary. */
 const RETRY = { minMs: 1000, maxMs: 5 * 60_000 };
-/** After a result that was outdated or could not be stored. */
+/** The pause after a result that was outdated or could not be stored. */
 const AGAIN_MS = 100;
 
 export interface ControllerDependencies extends PipelineContext {
   readonly threads: Pick<PipelineThreads, 'run'>;
-  /** Gives a number to one run in a thread, under which the thread finds the controller. */
+  /** Gives a number to one task in a thread, by which the thread's calls find the controller. */
   register(controller: PipelineController): Disposable & { readonly number: number };
 }
 
-/** The main thread's side of one pipeline, for one epoch. Without an owner, and after a cancellation, it only reads. */
+/**
+ * Controls one pipeline from the main thread, for one epoch. If the pipeline's owner is no longer valid, or it was
+ * cancelled, the controller only observes it and starts no jobs.
+ */
 export class PipelineController {
   readonly pipeline: Pipeline;
   readonly #dependencies: ControllerDependencies;
   readonly #stop = new AbortController();
   readonly #activity: Activity = { isWaiting: false, onWaiting() {} };
-  /** Null while no thread works on it. */
+  /** The current task in a thread, or null while no thread works on the pipeline. */
   #task: { readonly calls: ThreadCalls; readonly number: number; readonly end: AbortController } | null = null;
   /** The log index of the last change that the thread must know. */
   #changedAt = 0;
   #isOpen: boolean;
   #observes: Driving['observes'];
-  /** What is known of it while it runs. */
+  /** The latest progress that the thread has reported for the running pipeline, or null. */
   #latest: Progress | null = null;
 
   constructor(dependencies: ControllerDependencies, pipeline: Pipeline) {
@@ -55,7 +58,7 @@ export class PipelineController {
     this.#stop.abort();
   }
 
-  /** Passes on what can make a job due. It must return quickly: consensus waits for it. */
+  /** Passes a change on to the thread if it can make a job due. Must return quickly, because consensus waits for it. */
   changed(change: Extract<ChangeEvent, { readonly kind: 'job' | 'group' }>, index: number): void {
     if (change.kind === 'group') {
       const isOpen = change.group?.state === 'open';
@@ -63,16 +66,19 @@ export class PipelineController {
       this.#isOpen = isOpen;
     } else {
       const { job, before } = change;
-      const isOnItsWay =
+      const staysUnfinished =
         !isFinal(job) && before !== null && ['waiting', 'queued', 'assigned', 'running'].includes(before);
-      if (job.plan.parent !== null || (isOnItsWay && job.spec.labels?.[CHILD_LABEL] === undefined)) return;
+      if (job.plan.parent !== null || (staysUnfinished && job.spec.labels?.[CHILD_LABEL] === undefined)) return;
     }
     this.#changedAt = index;
     // If the thread has ended, the task fails too, and the next one reads the current state.
     this.#task?.calls.changed(this.#task.number, change.kind === 'job' ? change.job.id : null, index).catch(() => {});
   }
 
-  /** A pipeline that waits for its jobs makes no request by which it would notice that its token has ended. */
+  /**
+   * Ends the task if the owner's token has expired or was revoked. A pipeline that waits for its jobs makes no request
+   * by which it would notice that.
+   */
   checkOwner(): void {
     if (this.#task !== null && this.#hasLostOwner()) this.#task.end.abort();
   }
@@ -82,7 +88,7 @@ export class PipelineController {
     if (activity === 'waiting') this.#activity.onWaiting();
   }
 
-  /** Only another problem is written at once. */
+  /** Records the pipeline's progress. A changed problem is written at once, while counts wait for the next review. */
   report(progress: Progress): void {
     if (this.pipeline.status !== 'running') return;
     const before = this.#latest ?? this.#stored();
@@ -91,7 +97,7 @@ export class PipelineController {
     if (command !== null) void this.#write(command);
   }
 
-  /** Null: the stored one is the same. */
+  /** Returns the command that stores the latest progress, or null if there is none or the state already has it. */
   summary(): NotePipelineCommand | null {
     if (this.#latest === null) return null;
     const command = this.#noteOf({ ...this.#latest, status: 'running' });
@@ -102,7 +108,10 @@ export class PipelineController {
     return isSame ? null : command;
   }
 
-  /** If it ends every thread, a pipeline waits to be resumed or for another leader. */
+  /**
+   * Drives the pipeline until the controller is stopped, and retries after errors. A pipeline that ends every thread
+   * that it runs in is given up, until it is resumed or another node leads.
+   */
   async #driveUntilStopped(): Promise<void> {
     const { signal } = this.#stop;
     if (this.pipeline.status !== 'running') this.#observes = { problem: null };
@@ -128,7 +137,10 @@ export class PipelineController {
     }
   }
 
-  /** If the result is stored, the controller is stopped. Otherwise a job has changed meanwhile. */
+  /**
+   * Drives the pipeline to its end and stores the result, which stops the controller. If a job has changed in the
+   * meantime, the result is outdated and is not stored.
+   */
   async #driveToEnd(): Promise<void> {
     const { threads, replica } = this.#dependencies;
     const work = { pipeline: this.pipeline.id, activity: this.#activity, run: this.#runIn.bind(this) };
@@ -195,13 +207,14 @@ export class PipelineController {
     return { kind: 'notePipeline', id, epoch, status, counts, asOf, problem: problem && clip(problem) };
   }
 
-  /** A summary that is refused is outdated, and one that is lost is written again. */
+  /** Proposes a summary of the pipeline. */
   async #write(command: NotePipelineCommand): Promise<void> {
+    // A failure can be ignored: a summary that is refused is outdated, and one that is lost is written again.
     await this.#dependencies.replica.propose(SYSTEM, [command]).catch(() => undefined);
   }
 }
 
-/** The end says what to do, so the middle is left out. */
+/** Shortens a problem to its limit. The middle is left out, because the end says what to do. */
 function clip(problem: string): string {
   const half = Math.floor((LIMITS.pipelineProblemLength - 1) / 2);
   const clipped = problem.length <= 2 * half ? problem : `${problem.slice(0, half)}…${problem.slice(-half)}`;

@@ -16,9 +16,9 @@ const REVIEW_MS = 1000;
 /** The counts of running pipelines are written in turn, at most this many at each review. */
 const SUMMARIES_PER_REVIEW = 20;
 
-/** While this node leads, it has a controller for each pipeline with the status `running` or with estimated counts. */
+/** Keeps a controller for each pipeline with the status `running` or with estimated counts, while this node leads. */
 export class PipelineControllers {
-  /** What the thread may ask for. A run that has ended gets nothing. */
+  /** The calls that a thread may make. A task that has ended gets nothing. */
   readonly calls: NodeCalls = {
     activity: async (task, activity) => this.#tasks.get(task)?.setActivity(activity),
     progress: async (task, progress) => this.#tasks.get(task)?.report(progress),
@@ -30,8 +30,9 @@ export class PipelineControllers {
     },
   };
   readonly #dependencies: ControllerDependencies;
-  /** Those whose summary was written longest ago come first. */
+  /** The controllers by pipeline, beginning with the one whose summary was written longest ago. */
   readonly #controllers = new Map<GroupId, PipelineController>();
+  /** The controllers by the numbers of their current tasks in threads. */
   readonly #tasks = new Map<number, PipelineController>();
   #timer: Repeating | null = null;
   #role: 'follows' | 'catchesUp' | 'leads' | 'stopped' = 'follows';
@@ -57,11 +58,11 @@ export class PipelineControllers {
     else if (this.#role === 'follows') void this.#takeOver();
   }
 
-  /** It must return quickly: consensus waits for it. */
+  /** Passes the changes of an entry on to the controllers. Must return quickly, because consensus waits for it. */
   changed(changes: readonly ChangeEvent[], index: number): void {
     if (this.#role !== 'leads') return;
     for (const change of changes) {
-      if (change.kind === 'pipeline') this.#follow(change.id);
+      if (change.kind === 'pipeline') this.#syncController(change.id);
       else if (change.kind === 'group') this.#controllers.get(change.id)?.changed(change, index);
       else if (change.kind === 'job' && change.job.plan.group !== null)
         this.#controllers.get(change.job.plan.group)?.changed(change, index);
@@ -78,7 +79,8 @@ export class PipelineControllers {
     );
     if (this.#role !== 'catchesUp') return;
     this.#role = hasCaughtUp && replica.isLeader ? 'leads' : 'follows';
-    if (this.#role === 'leads') for (const id of replica.state.of(GitlabTables).pipelines.keys()) this.#follow(id);
+    if (this.#role === 'leads')
+      for (const id of replica.state.of(GitlabTables).pipelines.keys()) this.#syncController(id);
   }
 
   #stopDriving(role: 'follows' | 'stopped'): void {
@@ -87,7 +89,8 @@ export class PipelineControllers {
     this.#controllers.clear();
   }
 
-  #follow(id: GroupId): void {
+  /** Starts, replaces or stops the controller of a pipeline, so that it matches the state. */
+  #syncController(id: GroupId): void {
     const pipeline = this.#dependencies.replica.state.of(GitlabTables).pipelines.get(id);
     const known = this.#controllers.get(id);
     const needsController = pipeline !== undefined && (pipeline.status === 'running' || pipeline.isEstimate === true);
@@ -97,7 +100,7 @@ export class PipelineControllers {
     if (!needsController) return;
     const controller = new PipelineController(this.#dependencies, pipeline);
     this.#controllers.set(id, controller);
-    // Starting a thread takes too long for the application of an entry.
+    // The start is deferred, because starting a thread takes too long while an entry is being applied.
     setImmediate(() => controller.start());
   }
 
@@ -128,6 +131,9 @@ export class PipelineControllers {
     return pipeline;
   }
 
+  /**
+   * Returns the values of secrets of a pipeline's project, or `unknown` if one is missing or has changed after `since`.
+   */
   #jobSecrets(task: number, names: readonly string[], since: number): readonly string[] | 'unknown' {
     const { project } = this.#pipelineOf(task);
     const {
@@ -142,7 +148,10 @@ export class PipelineControllers {
     return values.length === names.length ? values : 'unknown';
   }
 
-  /** Only the secrets that the state lists for the pipeline: its record could name any. */
+  /**
+   * Returns the secrets and hosts with which a child pipeline is evaluated. Only the secrets that the state lists for
+   * the pipeline are revealed, because its record could name any.
+   */
   #childSources(task: number): ChildSources {
     const pipeline = this.#pipelineOf(task);
     const { replica, sealer } = this.#dependencies;

@@ -5,7 +5,7 @@ const CHECK_MS = 100;
 
 export interface ThreadOptions {
   readonly entry: URL;
-  /** Of this node's HTTP API. */
+  /** The URL of this node's HTTP API. */
   readonly url: string;
   readonly memoryBytes: number;
   readonly stallMs: number;
@@ -16,13 +16,16 @@ export class ThreadEnded extends Error {
   override readonly name = 'ThreadEnded';
 }
 
-/** One thread, which is ended when it uses too much memory or does not answer. */
+/** Runs one thread for pipelines, and ends it when it uses too much memory or does not answer. */
 export class PipelineThread {
   readonly #thread: Thread<ThreadCalls>;
   readonly #options: ThreadOptions;
   readonly #timer: NodeJS.Timeout;
   #users = 0;
-  /** Checks are counted, so that a pause of the whole process is no stall. Null: the thread is still starting. */
+  /**
+   * The number of checks since the thread last answered, or null while it is starting. Checks are counted instead of
+   * time, so that a pause of the whole process is not taken for a stall.
+   */
   #unanswered: number | null = null;
   #isMeasuring = false;
 
@@ -47,7 +50,7 @@ export class PipelineThread {
     return this.#users === 0;
   }
 
-  /** The calls throw `ThreadEnded` once the thread has ended. */
+  /** Does some work with the thread. Its calls throw `ThreadEnded` once the thread has ended. */
   async use<Result>(work: (calls: ThreadCalls) => Promise<Result>): Promise<Result> {
     this.#users += 1;
     try {
@@ -57,7 +60,7 @@ export class PipelineThread {
     }
   }
 
-  /** @param why continues "the thread …" */
+  /** Ends the thread. `why` is the predicate of a sentence that begins with "the thread". */
   end(why: string): void {
     clearInterval(this.#timer);
     void this.#thread.stop(new ThreadEnded(why));
@@ -66,6 +69,7 @@ export class PipelineThread {
   #ping(): void {
     this.#thread.remote.ping().then(
       () => (this.#unanswered = 0),
+      // A ping fails when the thread has ended, and `onEnd` or `end` has then handled that.
       () => {},
     );
   }
@@ -79,7 +83,10 @@ export class PipelineThread {
     else if (!this.#isMeasuring) void this.#measure();
   }
 
-  /** `resourceLimits` has no effect, because the heap size that the process was started with overrides it. */
+  /**
+   * Ends the thread if it uses too much memory. `resourceLimits` cannot do that, because the heap size that the process
+   * was started with overrides it.
+   */
   async #measure(): Promise<void> {
     const { memoryBytes } = this.#options;
     this.#isMeasuring = true;

@@ -5,32 +5,36 @@ import { createLru } from '../../../node/platform/lru.ts';
 import { PipelineThread, ThreadEnded, type ThreadOptions } from './pipeline-thread.ts';
 import type { NodeCalls, ThreadCalls } from './thread/calls.ts';
 
-/** Pipelines that are remembered as the reason why a thread ended. */
+/** The number of pipelines that are remembered as the reason why a thread ended. */
 const MAX_CULPRITS = 1000;
-/** A pipeline that passes its trial each time, but is at work whenever the shared thread dies, is blamed as well. */
+/**
+ * The number of trials after which a pipeline is blamed although it passes each of them, because it is at work whenever
+ * the shared thread dies.
+ */
 const MAX_TRIALS = 5;
 
-/** A pipeline ends every thread that evaluates it. */
+/** The error for a pipeline that ends every thread that evaluates it. */
 export class Unevaluable extends Rejection {}
 
 /** Work for one pipeline. It must be safe to repeat. */
 export interface Work<Result> {
   readonly pipeline: string;
-  /** @param signal also aborts at the end of a trial */
+  /** Does the work. The signal also aborts at the end of a trial. */
   run(calls: ThreadCalls, signal: AbortSignal): Promise<Result>;
-  /** Absent: it works until it returns. */
+  /** Shows whether the work is only waiting for jobs. Without this, it counts as working until it returns. */
   readonly activity?: Activity;
 }
 
+/** Whether a pipeline is waiting for its jobs, and the callback for when it begins to wait. */
 export interface Activity {
   isWaiting: boolean;
   onWaiting: () => void;
 }
 
 /**
- * Runs the work of all pipelines in one thread, which exists only while it is needed. When that dies, the pipelines
- * that were waiting continue in a new one. Those that were at work are first tried one by one in a second thread, which
- * shows whose fault it was.
+ * Runs the work of all pipelines in one thread, which exists only while it is needed. When that thread dies, the
+ * pipelines that were waiting continue in a new one. The pipelines that were at work first get a trial, one by one in a
+ * second thread, which shows whose fault it was.
  */
 export class PipelineThreads {
   readonly #node: () => NodeCalls;
@@ -51,11 +55,14 @@ export class PipelineThreads {
     this.#options = options;
   }
 
-  /** @throws Unevaluable; the reason of the signal; what the work throws */
+  /**
+   * Runs some work in the shared thread, and repeats it if that thread ends.
+   * @throws Unevaluable, the reason of the signal, or whatever the work throws.
+   */
   async run<Result>(work: Work<Result>, signal: AbortSignal): Promise<Result> {
     let isSuspect = this.#culprits.has(work.pipeline);
     for (let trials = 0; ;) {
-      const tried = isSuspect ? await this.#trials.run(() => this.#try(work, signal)) : null;
+      const tried = isSuspect ? await this.#trials.run(() => this.#runTrial(work, signal)) : null;
       if (tried !== null) return tried.result;
       try {
         return await this.#runIn('shared', work, signal);
@@ -73,8 +80,8 @@ export class PipelineThreads {
     for (const thread of this.#threads.values()) thread.end('was stopped');
   }
 
-  /** @returns null if the work has got as far as waiting for jobs */
-  async #try<Result>(work: Work<Result>, signal: AbortSignal): Promise<{ readonly result: Result } | null> {
+  /** Runs some work in the trial thread. Returns its result, or null if it has got as far as waiting for jobs. */
+  async #runTrial<Result>(work: Work<Result>, signal: AbortSignal): Promise<{ readonly result: Result } | null> {
     const passed = new AbortController();
     if (work.activity !== undefined) work.activity.onWaiting = () => passed.abort();
     try {

@@ -16,7 +16,10 @@ interface RouteContext extends Pick<LayerContext, 'self' | 'sealer'> {
   readonly core: Parameters<typeof stateRoute>[0];
 }
 
-/** Connects a server unless it refuses the token. One that is unreachable now may be reachable later. */
+/**
+ * Returns the route that connects a GitLab server unless it refuses the token. An unreachable server is accepted,
+ * because it may be reachable later.
+ */
 export function connectionRoute({ core, sealer, self }: RouteContext): Route {
   const declared = setGitlabConnection as unknown as Endpoint;
   const connect: Route['handle'] = async (input) => {

@@ -13,7 +13,8 @@ import { CHILD_LABEL, GROUP_LABELS, type Pipeline } from '../rules/pipelines/pip
 import type { Need } from '../../../node/blobs/index.ts';
 import { GitlabTables } from '../state/tables.ts';
 
-interface Running {
+/** What one running pipeline needs. */
+interface RunningPipeline {
   /** The plan, the decisions and the sources of the pipeline. */
   own: readonly Need[];
   readonly ofJobs: Map<JobId, readonly Need[]>;
@@ -26,13 +27,14 @@ export function followNeeds(context: NeedsContext): LayerNeeds {
 }
 
 /**
- * What running pipelines need for the jobs that they have not submitted yet: their plans, their sources and the outputs of
- * their earlier jobs. A pipeline that only waits for a manual job is not among them, because most of those wait for ever.
+ * Tracks what running pipelines need for the jobs that they have not submitted yet: their plans, their sources and the
+ * outputs of their earlier jobs. A pipeline that only waits for a manual job is left out, because most of those wait
+ * for ever.
  */
 class PipelineNeeds implements LayerNeeds {
   readonly #context: NeedsContext;
-  readonly #running = new Map<GroupId, Running>();
-  readonly #loading = new Set<Running>();
+  readonly #running = new Map<GroupId, RunningPipeline>();
+  readonly #loading = new Set<RunningPipeline>();
   /** The jobs of all running pipelines. */
   readonly #jobs = new Set<JobId>();
 
@@ -40,7 +42,7 @@ class PipelineNeeds implements LayerNeeds {
     this.#context = context;
   }
 
-  /** Whether the jobs are known that ended before a pipeline was seen running, as after a start or a retry. */
+  /** Whether all jobs have been read that ended before their pipeline was seen running, as after a start or a retry. */
   get isLoaded(): boolean {
     return this.#loading.size === 0;
   }
@@ -85,8 +87,8 @@ class PipelineNeeds implements LayerNeeds {
     if (running !== undefined) this.#count(running, job);
   }
 
-  #begin(id: GroupId): Running {
-    const running: Running = { own: [], ofJobs: new Map() };
+  #begin(id: GroupId): RunningPipeline {
+    const running: RunningPipeline = { own: [], ofJobs: new Map() };
     this.#running.set(id, running);
     this.#loading.add(running);
     void this.#load(id, running);
@@ -102,7 +104,7 @@ class PipelineNeeds implements LayerNeeds {
     this.#context.replace([...running.own, ...running.ofJobs.values().flatMap((needs) => needs)], []);
   }
 
-  async #load(id: GroupId, running: Running): Promise<void> {
+  async #load(id: GroupId, running: RunningPipeline): Promise<void> {
     const { jobsOfGroup, onLoaded, logger } = this.#context;
     const jobs = await retry(async () => (this.#loading.has(running) ? await jobsOfGroup(id) : []), {
       delayMs(err) {
@@ -111,13 +113,13 @@ class PipelineNeeds implements LayerNeeds {
       },
     });
     if (!this.#loading.delete(running)) return;
-    // A job that has had an event meanwhile is known in a later state.
+    // A job that has had an event in the meantime is already counted in a later state.
     for (const job of jobs) if (!running.ofJobs.has(job.id)) this.#count(running, job);
     onLoaded();
   }
 
-  /** No stage depends on the children of a job. */
-  #count({ ofJobs }: Running, job: Job): void {
+  /** Counts the needs of a job. The children of jobs are left out, because no stage depends on them. */
+  #count({ ofJobs }: RunningPipeline, job: Job): void {
     if (job.plan.parent !== null) return;
     const needs = needsOfJob(job);
     this.#context.replace(ofJobs.get(job.id) ?? [], needs);
@@ -131,14 +133,16 @@ function ownNeeds(pipeline: Pipeline, decisions: string | undefined): readonly N
   return [...needsOfPlan(project, record), ...needsOfPlan(project, decisions), ...needsOfTrees(project, sources)];
 }
 
-/** The inputs stand for the sources of a pipeline whose client has not named them. */
+/**
+ * Returns what a pipeline needs of one job. The job's inputs stand for the sources if the client has not named them.
+ */
 function needsOfJob(job: Job): readonly Need[] {
   const { spec, plan } = job;
   const ofChild = needsOfPlan(plan.project, spec.labels?.[CHILD_LABEL]);
   return [...needsOfSpec(spec), ...ofChild, ...(isFinal(job) ? needsOfOutputs(job) : [])];
 }
 
-/** A label may have any text. */
+/** Returns the need for the blob of a plan. The digest is checked, because it may come from a label with any text. */
 function needsOfPlan(project: string, digest: string | undefined): readonly Need[] {
   return digest !== undefined && /^sha256:[\da-f]{64}$/.test(digest)
     ? [{ project, use: 'inputs', content: 'blob', digest }]

@@ -14,7 +14,7 @@ export function followTraces(context: TraceContext): LayerTraces {
 class PipelineTraces implements LayerTraces {
   readonly membership = 'group';
   readonly #context: TraceContext;
-  /** For each pipeline: the span of the job that started it, until its own span has ended. */
+  /** For each pipeline, the span of the job that started it, or `ended` once the pipeline's own span has ended. */
   readonly #starters = new Map<GroupId, readonly SpanContext[] | 'ended'>();
 
   constructor(context: TraceContext) {

@@ -13,10 +13,13 @@ import { RunnerAnswer } from './gitlab-protocol.ts';
 import { currentJob, type ReportedAttempt } from './runner-access.ts';
 import { FOLDERS_FILE, INPUTS_FILE, OUTPUTS_FOLDER } from './translation/script.ts';
 
-/** `FOLDERS_FILE` contains three paths. */
+/** The largest `FOLDERS_FILE` that is read. The file contains only three paths. */
 const FOLDERS_FILE_BYTES = 16 * 1024;
 
-/** The inputs of a job, as the artifacts of a job that it depends on. */
+/**
+ * Answers with the inputs of a job as a zip archive, which the runner takes for the artifacts of a job that it depends
+ * on.
+ */
 export async function sendInputs(
   core: Core,
   attempt: ReportedAttempt,
@@ -64,13 +67,13 @@ export async function receiveOutputs(
   return await files.withFolder(async (folder) => {
     const room = files.room();
     const most = Math.min(limit, room);
-    // The runner tries again when there is no space now.
+    // A lack of space is reported as a fault, so that the runner tries again.
     const refuse = (): Error =>
       room < limit ? new Fault('diskFull', 'this node has no disk space for these outputs') : tooLarge(limit);
     const archive = join(folder, 'outputs.zip');
     await receiveFile(raw, archive, { most, refuse });
     const { work, outputs } = await unpackOutputs(archive, folder, { maxBytes: most, tooLarge: refuse });
-    // It may have been cancelled or lost meanwhile.
+    // The job may have been cancelled or lost during the upload.
     const job = await currentJob(core, attempt, number);
     const kept = await files.keepOutputs(job, work, outputs, signal);
     const { incarnation } = job.current;
@@ -82,7 +85,7 @@ export async function receiveOutputs(
 /**
  * Writes the part `file` of a form to a new file. The rest of the request is not read after a failure, so that a body
  * without an end is refused too.
- * @throws what `refuse` makes for a larger file; Rejection `invalidRequest`; a system error
+ * @throws The error from `refuse` if the file is too large, Rejection `invalidRequest`, or a system error.
  */
 async function receiveFile(
   raw: IncomingMessage,
@@ -101,11 +104,12 @@ async function receiveFile(
   });
   const read = pipeline(readChunks(raw), form);
   try {
-    // Reading alone would end only with the next bytes of the runner, which may never come.
+    // Without the race, a failure would be noticed only with the next bytes from the runner, which may never come.
     await Promise.race([read, failure.promise]);
   } catch (error) {
+    // The first error is reported below. A later one of the read only follows from it.
     read.catch(() => undefined);
-    // A part whose end is missing would wait for it.
+    // A part whose end is missing would otherwise wait for that end for ever.
     received.part?.destroy();
     form.destroy();
     if (error instanceof Rejection || error instanceof Fault || isSystemError(error)) throw error;
@@ -134,10 +138,10 @@ function tooLarge(value: number): Rejection {
 }
 
 /**
- * Makes the two folders of a job from the archive that its runner uploaded. Absolute links into the folders that the job
- * had lead into the work folder here, so that they are kept as relative ones.
- * @param folder where the two are created
- * @throws as `unzip`
+ * Creates the work and output folders of a job from the archive that its runner uploaded. Absolute links into the
+ * folders that the job had are redirected into the work folder here, so that they are kept as relative ones.
+ * @param folder The folder in which the two are created.
+ * @throws The errors of `unzip`.
  */
 async function unpackOutputs(
   archive: string,
@@ -154,12 +158,15 @@ async function unpackOutputs(
     return root === undefined ? target : work + to.slice(root.length);
   });
   await rm(join(work, FOLDERS_FILE), { recursive: true, force: true });
+  // The archive lacks this folder if the job has written nothing to it.
   await rename(join(work, OUTPUTS_FOLDER), outputs).catch(() => mkdir(outputs));
   return { work, outputs };
 }
 
+/** Returns the absolute paths that the job's folders had at its runner, or none if `FOLDERS_FILE` is unusable. */
 async function foldersOfJob(work: string): Promise<readonly string[]> {
   const file = join(work, FOLDERS_FILE);
+  // The file is optional: only the script for framed logs writes it.
   const stats = await lstat(file).catch(() => null);
   if (stats === null || !stats.isFile() || stats.size > FOLDERS_FILE_BYTES) return [];
   return (await readFile(file, 'utf8')).split('\n').filter((line) => line.startsWith('/'));

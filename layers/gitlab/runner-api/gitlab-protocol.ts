@@ -1,6 +1,6 @@
 import type { Headers, RouteProtocol } from '../../../node/server/index.ts';
 
-/** An answer that makes a runner do something in particular. */
+/** An error answer whose status makes a runner do something specific, such as stopping a job or resending its log. */
 export class RunnerAnswer extends Error {
   readonly status: 403 | 404 | 412 | 416;
   readonly headers: Headers;
@@ -12,12 +12,15 @@ export class RunnerAnswer extends Error {
   }
 }
 
-/** GitLab's errors. Tokens are in several headers and in bodies, so the handlers check them. */
+/**
+ * The protocol with GitLab's format of errors. Tokens come in several headers and in bodies, so the handlers check
+ * them.
+ */
 export const gitlabProtocol: Omit<RouteProtocol, 'hostedHolder'> = {
   tokenOf: () => null,
   errorAnswer(error, problem) {
     const own = error instanceof RunnerAnswer ? error : null;
-    // Runners give up at 403 and repeat what gets 429 or 5xx.
+    // Runners give up after 403, and repeat a request that gets 429 or 5xx.
     const isRefused = problem.status === 401 || problem.code === 'staleAttempt' || problem.code === 'alreadyFinal';
     const status = own?.status ?? (isRefused ? 403 : problem.status);
     const message = own?.message ?? problem.detail ?? problem.title;

@@ -13,14 +13,14 @@ import { leave, requestJob, runnerBody } from './request-job.ts';
 import { attemptOf, checkTokens, holderIn, runnerToken, type RunnerToken } from './runner-access.ts';
 
 const summary = 'Serve the protocol between GitLab and its runners';
-/** The handlers check the tokens, which are not where those of other clients are. */
+/** The routes are public because their handlers check the tokens, which are not where those of other clients are. */
 const scope = 'public';
 const responses = {};
 const params = z.object({ id: z.coerce.number().int().nonnegative() });
 const query = z.record(z.string(), z.union([z.string(), z.array(z.string())]));
 const runnerJson = jsonBody(runnerBody, { limit: 'publicBodyBytes' });
 
-/** What `gitlab-runner` expects of a GitLab server: every node is one. */
+/** Returns the routes that `gitlab-runner` expects of a GitLab server, so that every node can act as one. */
 export function httpRoutes(
   { core, layers }: { readonly core: Core; readonly layers: readonly WorkerLayer[] },
   limits: { readonly archiveBytes: number } = { archiveBytes: LIMITS.hostedArtifactBytes },
@@ -91,8 +91,10 @@ export function httpRoutes(
       context.intake.noteUpload(attempt);
       return answer;
     }),
-    handle(verify, async (input) => described(await runnerToken(core, input.body.token, input.headers), 200)),
-    handle(register, async (input) => described(await runnerToken(core, input.body.token, input.headers), 201)),
+    handle(verify, async (input) => registrationAnswer(await runnerToken(core, input.body.token, input.headers), 200)),
+    handle(register, async (input) =>
+      registrationAnswer(await runnerToken(core, input.body.token, input.headers), 201),
+    ),
     handle(unregister, async (input) => {
       await leave(core, await runnerToken(core, input.body.token, input.headers), input.body);
       return { kind: 'empty', status: 204 };
@@ -111,8 +113,8 @@ export function httpRoutes(
   ].map((route) => ({ ...route, protocol, ...(aboutJobs.includes(route.path) && { quorum: 'optional' as const }) }));
 }
 
-/** The token stays the same: it has all that a runner needs. */
-function described({ firstId, text: token, expiresAt }: RunnerToken, status: 200 | 201): Answer<never> {
+/** Answers a registration or verification. The runner keeps its token, which already has all that it needs. */
+function registrationAnswer({ firstId, text: token, expiresAt }: RunnerToken, status: 200 | 201): Answer<never> {
   const expiry = expiresAt === null ? null : new Date(expiresAt).toISOString();
   return { kind: 'json', status, body: { id: hash32(firstId), token, token_expires_at: expiry } as never };
 }

@@ -8,11 +8,11 @@ import { BEGINNING, type LogReading } from './translation/log-lines.ts';
 
 /** What this node has received of the log of one attempt. */
 export interface Received {
-  /** In bytes as the runner sent them. */
+  /** The number of bytes, as the runner sent them. */
   readonly size: number;
   readonly crc: number;
   readonly reading: LogReading | FramedReading;
-  /** The last characters. */
+  /** The last `TAIL_CHARACTERS` characters of the log. */
   readonly tail: string;
 }
 
@@ -21,8 +21,8 @@ const TAIL_CHARACTERS = 500;
 const MAX_ATTEMPTS = 10_000;
 
 /**
- * How far this node has received the logs of running attempts. Nothing of it is stored: after a restart, or when another
- * node gets the next piece, the runner is asked for the whole log.
+ * Tracks how far this node has received the logs of running attempts. Nothing of this is stored: after a restart, or
+ * when another node gets the next piece, the runner is asked for the whole log.
  */
 export class LogIntake {
   readonly #received = createLru<string, Received>(MAX_ATTEMPTS);
@@ -34,7 +34,7 @@ export class LogIntake {
     return this.#received.peek(intakeKey(attempt)) ?? { size: 0, crc: 0, reading, tail: '' };
   }
 
-  /** Reports about one attempt are processed one after another: a runner repeats those that take long. */
+  /** Runs the work for the reports about one attempt in sequence, because a runner repeats a report that takes long. */
   async inTurn<Result>(attempt: JobAttempt, work: () => Promise<Result>): Promise<Result> {
     return await this.#locks.run(attempt, work);
   }
@@ -47,7 +47,10 @@ export class LogIntake {
     return received;
   }
 
-  /** The state shows an upload only if files were kept. This is remembered also when the log is sent again. */
+  /**
+   * Records that outputs have arrived, because the state shows an upload only if files were kept. The record remains
+   * when the log is sent again.
+   */
   noteUpload(attempt: JobAttempt): void {
     this.#uploads.set(intakeKey(attempt), true);
   }
@@ -61,7 +64,7 @@ export class LogIntake {
   }
 }
 
-/** Whether this is the whole log. Runners before 13.6 report neither size nor checksum. */
+/** Returns whether the received log has the reported size and checksum. Runners before 13.6 report neither. */
 export function isWhole(
   { size, crc }: Received,
   output: { readonly checksum?: string | undefined; readonly bytesize?: number | undefined } | undefined,

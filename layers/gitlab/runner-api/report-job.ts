@@ -29,13 +29,13 @@ export interface ReportContext {
   readonly now: () => number;
 }
 
-/** How often a runner sends new output. It accepts only whole seconds. */
+/** The interval in seconds at which a runner sends new output. It accepts only whole seconds. */
 const UPDATE_SECONDS = '1';
 /** How long a cancelled job may take to end, in addition to its `cancelGracePeriod`. Then the runner kills it. */
 const CANCEL_MS = 60_000;
 const RANGE = /^(\d{1,15})-(\d{1,15})$/;
 
-/** A runner reports that a job runs, or how it ended. */
+/** Handles a runner's report that a job runs, or of how it ended. */
 export async function reportState(
   context: ReportContext,
   attempt: ReportedAttempt,
@@ -46,7 +46,7 @@ export async function reportState(
   const { state, output } = report;
   return await intake.inTurn(attempt, async () => {
     const isEnd = state === 'success' || state === 'failed';
-    // The answer to the same report may have been lost.
+    // The runner may repeat the report of an end whose answer was lost.
     if (isEnd && (await hasEnded(core, attempt))) return { kind: 'json', status: 200, body: {} };
     const job = await recordHeartbeat(context, attempt, number);
     const status = await statusOf(context, job);
@@ -64,7 +64,7 @@ export async function reportState(
       return (await core.hosted.appendLog(key, pieces, reading.sizes)) === 'stored';
     };
     if (!isWhole(received, output) || !(await isStored())) {
-      // The runner then sends the whole log again.
+      // The status 412 makes the runner send the whole log again.
       intake.forget(attempt);
       throw new RunnerAnswer(412, 'Precondition Failed: this node does not have the whole log', status);
     }
@@ -91,7 +91,7 @@ async function endAttempt(
   await core.hosted.ended(key, end, cutsOf(reading, end));
 }
 
-/** A runner sends the next piece of the log of a job. */
+/** Handles the next piece of a job's log from its runner. */
 export async function receiveLog(
   context: ReportContext,
   attempt: ReportedAttempt,
@@ -138,15 +138,19 @@ async function recordHeartbeat({ core }: ReportContext, attempt: JobAttempt, num
   return job;
 }
 
-/** @throws RunnerAnswer 403, at which the runner stops the job */
+/**
+ * Checks that the job may still run under this node's lease.
+ * @throws RunnerAnswer 403, at which the runner stops the job.
+ */
 function expectLease(core: Core, { id }: LiveJob): void {
   if (!core.hosted.isEnding(id)) return;
   throw new RunnerAnswer(403, 'Forbidden: this node is cut off from the cluster, which runs the job again elsewhere');
 }
 
 /**
- * `canceling`: the script is killed, and the runner reports the end. `canceled`: everything is killed and no call
- * follows, so the attempt ends here. Older runners know only this one.
+ * Returns the headers that tell a runner the status of its job. With `canceling`, the runner kills the script and
+ * reports the end. With `canceled`, it kills everything and makes no further call, so the attempt is ended here. Older
+ * runners know only `canceled`.
  */
 async function statusOf({ core, now }: ReportContext, job: LiveJob): Promise<Headers> {
   const { cancel } = job;
@@ -161,6 +165,7 @@ async function statusOf({ core, now }: ReportContext, job: LiveJob): Promise<Hea
       usage: null,
     });
   }
-  const status = cancel === null ? 'running' : isOverdue ? 'canceled' : 'canceling';
+  let status = 'running';
+  if (cancel !== null) status = isOverdue ? 'canceled' : 'canceling';
   return { 'job-status': status, 'x-gitlab-trace-update-interval': UPDATE_SECONDS };
 }

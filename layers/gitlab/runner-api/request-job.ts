@@ -18,7 +18,7 @@ import { type RunnerToken, toHostedAttempt } from './runner-access.ts';
 import type { LogFormat } from './translation/frames.ts';
 import { toJobResponse, whyUnsupported } from './translation/job-response.ts';
 
-/** How a runner describes itself. Anything else that it sends is ignored. */
+/** The body in which a runner describes itself. Anything else that it sends is ignored. */
 export const runnerBody = z.object({
   token: shortText.optional(),
   system_id: shortText.optional(),
@@ -39,26 +39,32 @@ type RunnerBody = z.output<typeof runnerBody>;
 
 /** The value of the label `executor` of these runners. */
 const EXECUTOR = 'gitlab-runner';
-/** A runner reports about a job at least every 30 s, and continues after an outage of some seconds. */
+/**
+ * How long a runner may be silent. It reports on a job at least every 30 s, and continues after an outage of some
+ * seconds.
+ */
 const SILENCE_MS = 90_000;
-/** A runner sends the value back that it got with the last answer, and is then ready to wait. */
+/** The value of `x-gitlab-last-update`. A runner sends it back with its next request, and is then ready to wait. */
 const LAST_UPDATE = '1';
-/** Runners that belong together may have the same names, so the token is part of the id. */
+/** Matches the system ids that can be used in a runner's id as they are. Others are hashed. */
 const PLAIN_ID = /^[A-Za-z0-9_.-]{1,64}$/;
 const EXECUTOR_ID_LENGTH = 24;
 
-/** The beginning of the ids of all runners that one system has with a token: one for each executor. */
+/**
+ * Returns the common prefix of the ids of the runners that one system has with a token, one for each executor. The
+ * token is part of it, because different systems may have the same name.
+ */
 function systemIdOf(token: TokenId, { system_id: system = 'unnamed' }: RunnerBody): string {
   const name = PLAIN_ID.test(system) ? system : createHash('sha256').update(system).digest('hex').slice(0, 16);
   return `gitlab-${token}-${name}`;
 }
 
-/** Without `-`, so that the rest of an id is that of the system. */
+/** Returns the last part of a runner's id. It contains no `-`, so that the rest of the id is that of the system. */
 function executorIdOf({ info }: RunnerBody): string {
   return (info?.executor ?? 'unknown').replaceAll(/[^A-Za-z0-9]/g, '_').slice(0, EXECUTOR_ID_LENGTH);
 }
 
-/** The runner that sent a request. It keeps its id when it is started again, and its jobs have leases of their own. */
+/** Describes the runner that sent a request. It keeps its id across restarts, and its jobs have leases of their own. */
 function registrationOf({ id: token, firstId, terms }: RunnerToken, body: RunnerBody): HostedRegistration {
   const { info = {} } = body;
   const { platform, architecture, features = {} } = info;
@@ -83,7 +89,7 @@ function registrationOf({ id: token, firstId, terms }: RunnerToken, body: Runner
   };
 }
 
-/** A system that leaves does not say which executors it had. */
+/** Removes all runners of a system, because a system that leaves does not say which executors it had. */
 export async function leave(core: Core, token: RunnerToken, body: RunnerBody): Promise<void> {
   const system = systemIdOf(token.firstId, body);
   // This node may not have applied yet that the runner registered at another one.
@@ -108,8 +114,8 @@ export async function requestJob(
     const job = await core.hosted.nextJob(registration, waitMs, signal);
     if (job === null) return { kind: 'empty', status: 204, headers: { 'x-gitlab-last-update': LAST_UPDATE } };
     const revealed = core.hosted.revealSecrets(job);
-    const obstacle = whyUnsupported(job.spec) ?? (revealed.kind === 'missing' ? revealed.reason : null);
-    if (obstacle === null && revealed.kind === 'ready') {
+    const problem = whyUnsupported(job.spec) ?? (revealed.kind === 'missing' ? revealed.reason : null);
+    if (problem === null && revealed.kind === 'ready') {
       if (!(await mayAnswer(core, job, signal))) continue;
       const surroundings = {
         token: core.hosted.formatToken(job),
@@ -121,7 +127,7 @@ export async function requestJob(
       };
       return { kind: 'json', status: 201, body: toJobResponse(job, surroundings) };
     }
-    await refuse(core, job, obstacle);
+    await refuse(core, job, problem);
   }
 }
 
@@ -131,8 +137,8 @@ async function logFormatFor(core: Core, { info }: RunnerBody): Promise<LogFormat
 }
 
 /**
- * A job that may be started only once counts as started before the runner has it: its first report may be lost.
- * @returns whether the runner may get the job
+ * Returns whether the runner may get the job. A job that may be started only once is recorded as started before the
+ * runner has it, because the runner's first report may be lost.
  */
 async function mayAnswer(core: Core, job: LiveJob, signal: AbortSignal): Promise<boolean> {
   if (job.plan.retry.lostMax > 0) return true;
@@ -146,7 +152,10 @@ async function refuse(core: Core, job: LiveJob, reason: string | null): Promise<
   await unlessOver(core.hosted.ended(toHostedAttempt(job), end));
 }
 
-/** The attempt may be over meanwhile. The runner must not be refused for it: it would pause for an hour. */
+/**
+ * Awaits a report, and returns false if the attempt was already over. That must not become an error for the runner,
+ * which would then pause for an hour.
+ */
 async function unlessOver(report: Promise<void>): Promise<boolean> {
   try {
     await report;
@@ -157,7 +166,7 @@ async function unlessOver(report: Promise<void>): Promise<boolean> {
   }
 }
 
-/** The address that the runner reaches, which its jobs can use too. */
+/** Returns the address at which the runner has reached this node, which its jobs can use too. */
 function urlOf({ socket, headers }: IncomingMessage): string {
   return `${(socket as Partial<TLSSocket>).encrypted === true ? 'https' : 'http'}://${headers.host ?? ''}`;
 }

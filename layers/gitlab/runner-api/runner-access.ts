@@ -10,13 +10,15 @@ import { RunnerAnswer } from './gitlab-protocol.ts';
 import { type LogFormat, splitReportToken } from './translation/frames.ts';
 import { gitlabJobNumber } from './translation/job-response.ts';
 
+/** An attempt that a runner reports on, with the format of its log. */
 export interface ReportedAttempt extends JobAttempt {
   readonly format: LogFormat;
 }
 
+/** The authenticated token of a gitlab-runner. */
 export interface RunnerToken {
   readonly id: TokenId;
-  /** Stays the same when the token is rotated, so that its runners keep their ids. */
+  /** The id of the token before any rotation. It stays the same, so that the token's runners keep their ids. */
   readonly firstId: TokenId;
   readonly text: string;
   readonly terms: RunnerTerms;
@@ -32,7 +34,9 @@ function tokenIn(kind: keyof typeof HEADERS, body: string | undefined, headers: 
   throw new RunnerAnswer(403, 'Forbidden: a token is required');
 }
 
-/** See `RouteProtocol.hostedHolder`. Only old runners have their token in the body alone. */
+/**
+ * Implements `RouteProtocol.hostedHolder`. The headers suffice, as only old runners have their token in the body alone.
+ */
 export function holderIn(core: Core, headers: IncomingHttpHeaders): string | null {
   return (
     tokensIn(headers)
@@ -41,7 +45,10 @@ export function holderIn(core: Core, headers: IncomingHttpHeaders): string | nul
   );
 }
 
-/** @throws Rejection `unauthenticated`, `tokenExpired` */
+/**
+ * Authenticates every token in the headers.
+ * @throws Rejection `unauthenticated` or `tokenExpired`
+ */
 export async function checkTokens(core: Core, headers: IncomingHttpHeaders): Promise<void> {
   for (const text of tokensIn(headers)) await core.tokens.authenticate(plainRunnerToken(text) ?? text);
 }
@@ -51,7 +58,10 @@ function tokensIn(headers: IncomingHttpHeaders): readonly string[] {
   return values.flatMap((text) => (typeof text === 'string' && text !== '' ? [splitReportToken(text).token] : []));
 }
 
-/** @throws RunnerAnswer 403, Rejection `unauthenticated`, `tokenExpired` */
+/**
+ * Authenticates the runner token of a request.
+ * @throws RunnerAnswer 403, or Rejection `unauthenticated` or `tokenExpired`
+ */
 export async function runnerToken(
   core: Core,
   inBody: string | undefined,
@@ -67,7 +77,9 @@ export async function runnerToken(
   return { id, firstId, text, terms, expiresAt };
 }
 
-/** The attempt whose token a request has. The number in its path must be that of the job. */
+/**
+ * Returns the attempt whose token a request has. `currentJob` checks that the number in the path is that of its job.
+ */
 export function attemptOf(core: Core, inBody: string | undefined, headers: IncomingHttpHeaders): ReportedAttempt {
   const { token, format } = splitReportToken(tokenIn('job', inBody, headers));
   const attempt = core.hosted.parseToken(token);
@@ -76,8 +88,8 @@ export function attemptOf(core: Core, inBody: string | undefined, headers: Incom
 }
 
 /**
- * The job if the attempt is still the current one, at a hosted runner.
- * @throws RunnerAnswer 403, at which the runner stops the job
+ * Returns the job if it has this number, and the attempt is still its current one at a hosted runner.
+ * @throws RunnerAnswer 403, at which the runner stops the job.
  */
 export async function currentJob(core: Core, attempt: JobAttempt, number: number): Promise<LiveJob> {
   const find = (state: ClusterState): LiveJob | null => {
@@ -92,7 +104,7 @@ export async function currentJob(core: Core, attempt: JobAttempt, number: number
   return job;
 }
 
-/** Whether the attempt has ended as its runner reported, and not because it was lost. */
+/** Returns whether the attempt has ended as its runner reported, and not because it was lost. */
 export async function hasEnded(core: Core, { id, attempt }: JobAttempt): Promise<boolean> {
   try {
     const { attempts } = await core.jobs.get(id, 'stale');

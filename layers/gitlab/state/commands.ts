@@ -1,4 +1,4 @@
-// Every log command of this layer.
+// This file exports every log command of the layer.
 export {
   deleteGitlabConnection,
   endGitlabJob,

@@ -54,7 +54,7 @@ export const setGitlabConnection = defineLogCommand({
     template: isTemplate,
     defaultImage: optional(textOf(LIMITS.imageNameLength)),
     privileged: optional(oneOf(true)),
-    /** The stored token may be newer than `sealed`, and stays if the connection exists with this URL. */
+    /** Keeps the stored token if the connection exists with this URL, because that token may be newer than `sealed`. */
     keepsToken: optional(oneOf(true)),
   },
   feature: 'gitlabConnections',
@@ -95,7 +95,7 @@ export const setGitlabConnection = defineLogCommand({
   },
 });
 
-/** No further jobs are requested from the server. The connection ends when GitLab knows how its last job ended. */
+/** Stops the requests for jobs to a server. The connection is removed once GitLab knows how its last job ended. */
 export const deleteGitlabConnection = defineLogCommand({
   kind: 'deleteGitlabConnection',
   fields: { name: isKeyPart },
@@ -113,7 +113,9 @@ export const deleteGitlabConnection = defineLogCommand({
   },
 });
 
-/** From the leader: why a GitLab server gives it no jobs, or that it does so again. */
+/**
+ * Records why a GitLab server gives the cluster no jobs, or with null that it does so again. The leader proposes this.
+ */
 export const noteGitlabProblem = defineLogCommand({
   kind: 'noteGitlabProblem',
   fields: { name: isKeyPart, problem: orNull(textOf(LIMITS.nameLength)) },
@@ -129,7 +131,7 @@ export const noteGitlabProblem = defineLogCommand({
   },
 });
 
-/** From the node that renews the token of a runner, or has learnt when it expires. */
+/** Replaces the encrypted token of a connection, after a node has renewed it or has learnt when it expires. */
 export const replaceGitlabToken = defineLogCommand({
   kind: 'replaceGitlabToken',
   fields: { name: isKeyPart, previous: isSealedToken, sealed: isSealedToken },
@@ -146,7 +148,9 @@ export const replaceGitlabToken = defineLogCommand({
   },
 });
 
-/** From the leader, which got the job from a GitLab server. It is submitted once its inputs are there. */
+/**
+ * Stores a job that the leader has got from a GitLab server. The job is submitted later, once its inputs are stored.
+ */
 export const receiveGitlabJob = defineLogCommand({
   kind: 'receiveGitlabJob',
   fields: { connection: isKeyPart, id: isCount, job: isNewJobId, sealed: textOf(2 * LIMITS.gitlabJobBytes) },
@@ -166,7 +170,9 @@ export const receiveGitlabJob = defineLogCommand({
 });
 export type ReceiveGitlabJobCommand = CommandOf<typeof receiveGitlabJob>;
 
-/** From the leader: the cluster's job for one of GitLab, with secrets that only this job needs. */
+/**
+ * Submits the cluster's job for a job of GitLab, with the secrets that only this job needs. The leader proposes this.
+ */
 export const submitGitlabJob = defineLogCommand({
   kind: 'submitGitlabJob',
   fields: {
@@ -181,7 +187,7 @@ export const submitGitlabJob = defineLogCommand({
   keeps: ({ spec }) => keptBySpec(spec),
   scope: null,
   system: 'may',
-  /** Submits it as the principal that connected the server, if that one still may. */
+  /** Submits the job as the principal that connected the server, if that principal still may. */
   apply(changes, command) {
     const { state, now } = changes;
     const key = gitlabJobKey(command);
@@ -196,7 +202,8 @@ export const submitGitlabJob = defineLogCommand({
     const submission = { kind: 'submit', id: job, spec: command.spec, placement: null, idempotency: null } as const;
     const forbidden = permit(state, caller, submit, submission, 'founded');
     if (forbidden !== null) return forbidden;
-    // That right belongs to the connection. Its owner is an administrator, whose jobs have no other limits.
+    // The right to be privileged belongs to the connection. Its owner is an administrator, whose jobs have no other
+    // limits.
     const ifPrivileged: LimitedJob | Refusal = connection.privileged ? { spec: command.spec } : PRIVILEGED_BY_SERVER;
     const limited = isPrivileged(command.spec) ? ifPrivileged : limitJob(caller, command.spec);
     if (isRefusal(limited)) return limited;
@@ -223,15 +230,18 @@ export const submitGitlabJob = defineLogCommand({
 });
 
 /**
- * What the jobs of a server may submit: authors of pipelines must not have the rights of the admin who connected it.
- * Limits of any kind also keep a job in its project.
+ * Returns the limits on what the jobs of a server may submit, because authors of pipelines must not have the rights of
+ * the admin who connected it. Limits of any kind also keep a job in its project.
  */
 function connectionLimits({ template }: GitlabConnection): JobLimits {
   const { queue = DEFAULT_NAME, priority = DEFAULT_PRIORITY, isolation } = template;
   return { queues: [queue], priority, isolation: isolation === 'process' ? [...SEPARATED, 'process'] : SEPARATED };
 }
 
-/** From the leader, before it sends the log of another attempt: the next leader must know where that began. */
+/**
+ * Records where the log of an attempt begins in GitLab's log. The leader proposes this before it sends that log, so
+ * that the next leader can continue it.
+ */
 export const noteGitlabLog = defineLogCommand({
   kind: 'noteGitlabLog',
   fields: { connection: isKeyPart, id: isCount, attempt: isPositive, start: isCount },
@@ -249,8 +259,9 @@ export const noteGitlabLog = defineLogCommand({
 });
 
 /**
- * From the leader. `cancel`: the job was cancelled at GitLab. `forget`: GitLab knows how it ended, or accepts
- * no further reports.
+ * Cancels the cluster's job for a job of GitLab, if it is unfinished. The leader proposes `cancel` when the job was
+ * cancelled at GitLab. It proposes `forget`, which also removes the record, when GitLab knows how the job ended or
+ * accepts no further reports.
  */
 export const endGitlabJob = defineLogCommand({
   kind: 'endGitlabJob',
@@ -268,7 +279,10 @@ export const endGitlabJob = defineLogCommand({
   },
 });
 
-/** Also removes its secrets, and its connection if that waited only for this job. */
+/**
+ * Removes the record of a job and its secrets, and also its connection if that was closing and waited only for this
+ * job.
+ */
 export function forgetGitlabJob(changes: ChangeSet, job: GitlabJob): void {
   const { secrets } = changes.state;
   const { gitlab } = changes.state.of(GitlabTables);

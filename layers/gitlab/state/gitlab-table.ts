@@ -3,14 +3,17 @@ import { type Counting, Table } from '../../../src/state/layer.ts';
 
 type GitlabRecord = GitlabConnection | GitlabJob;
 
-/** The secrets that exist only for jobs are subtracted: they must not keep users from creating their own. */
+/**
+ * Subtracts the secrets that exist only for jobs from the limit, so that they do not keep users from creating their
+ * own.
+ */
 const SECRETS_OF_JOBS: Counting<GitlabRecord> = {
   limit: 'secrets',
   projectOf: (record) => ('job' in record ? record.project : null),
   amountOf: (record) => ('job' in record ? -record.secrets.length : 0),
 };
 
-/** Connections to GitLab servers, by name, and the jobs from there. Key of a job: see `gitlabJobKey`. */
+/** Holds the connections to GitLab servers by their names, and the jobs from those servers by their `gitlabJobKey`. */
 export class GitlabTable extends Table<'gitlab', string, GitlabRecord> {
   readonly connections: ReadonlyMap<string, GitlabConnection>;
   readonly jobs: ReadonlyMap<string, GitlabJob>;

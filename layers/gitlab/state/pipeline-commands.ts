@@ -143,7 +143,7 @@ export const createPipeline = defineLogCommand({
       ...(sources && { sources }),
     };
     const created = { createdBy: caller.id, owner, createdAt: now.at, ...assignNumber(changes, project) };
-    // The name has protected the plan since its upload. From now on the pipeline does.
+    // A content name has protected the plan since its upload. From now on the pipeline protects it.
     const plan = nameKey({ space: PIPELINE_SPACE, project, name: record });
     if (clusterHas(state, 'pipelineSources') && state.names.has(plan)) changes.put(state.names, plan, null);
     putPipeline(changes, { ...described, ...created, ...NOT_STARTED, secrets: secrets.map((secret) => secret.name) });
@@ -154,22 +154,26 @@ export const createPipeline = defineLogCommand({
 export type CreatePipelineCommand = CommandOf<typeof createPipeline>;
 
 /**
- * The summary of a running pipeline, from its controller. A final status also closes the group, unless a job can still be
- * played. The controller must not close the group itself, because a late request would cancel a pipeline that was retried.
- * Of a cancelled pipeline it replaces only the estimated counts, once; it must repeat the status.
+ * Stores the summary of a running pipeline, which its controller has computed. A final status also closes the group,
+ * unless a job can still be played. The controller must not close the group itself, because a late request would cancel
+ * a pipeline that was retried.
  *
- * It is refused with `conflict` if it is outdated; the controller then reads the pipeline, its group and its jobs again, in
- * this order. To report only a problem, repeat the other fields of the stored pipeline.
+ * For a cancelled pipeline, the command replaces only the estimated counts, once, and must repeat the status. To report
+ * only a problem, repeat the other fields of the stored pipeline.
+ *
+ * An outdated summary is refused with `conflict`. The controller then reads the pipeline, its group and its jobs again,
+ * in this order.
  */
 export const notePipeline = defineLogCommand({
   kind: 'notePipeline',
   fields: {
     id: isAnyGroupId,
-    /** That of the pipeline, read before its group and its jobs. */
+    /** The epoch of the pipeline, which was read before its group and its jobs. */
     epoch: isCount,
     /**
-     * The log index up to which the controller knows all changes of the jobs: the `index` of the group, if that was read before
-     * them. It must not decrease. Any status but `running` needs the present `index` of the group or a later one.
+     * The log index up to which the controller knows all changes of the jobs. This is the `index` of the group, if that
+     * was read before the jobs. It must not decrease. Any status but `running` needs the present `index` of the group
+     * or a later one.
      */
     asOf: isCount,
     status: oneOf(...PIPELINE_STATUSES),
@@ -203,7 +207,7 @@ export const notePipeline = defineLogCommand({
 });
 export type NotePipelineCommand = CommandOf<typeof notePipeline>;
 
-/** Ends a pipeline and cancels its jobs. It needs no controller. */
+/** Ends a pipeline and cancels its jobs. This works without a controller. */
 export const cancelPipeline = defineLogCommand({
   kind: 'cancelPipeline',
   fields: { id: isAnyGroupId },
@@ -230,14 +234,17 @@ export const resumePipeline = defineLogCommand({
   kind: 'resumePipeline',
   fields: {
     id: isAnyGroupId,
-    /** `reopen`: it runs again although it has ended, so that jobs start which a cancellation has kept from it. */
+    /**
+     * With `reopen`, a pipeline that has ended runs again, so that the jobs start which a cancellation has prevented.
+     */
     ifEnded: oneOf('keep', 'reopen'),
     /**
-     * Plays or retries jobs: the label `pipeline.decisions` of the group changes to another digest, and the pipeline runs
-     * again. It is refused with `conflict` if the label has changed meanwhile. With `keep`, the group must be open.
+     * Plays or retries jobs: the label `pipeline.decisions` of the group changes to another digest, and the pipeline
+     * runs again. The command is refused with `conflict` if the label is no longer `from`. With `keep`, the group must
+     * be open.
      */
     decisions: optional(shape({ from: orNull(isName), to: isName })),
-    /** What the record of a pipeline of version 0.2 says. Absent: it is not known. */
+    /** The facts from the record of a pipeline of version 0.2, if they are known. */
     adopt: optional(isAdoption),
   },
   feature: 'pipelines',
@@ -286,7 +293,10 @@ function refuseDecisions({ groups }: ClusterState, { id, ifEnded, decisions }: R
   return ifEnded === 'reopen' || group.state === 'open' ? null : refuse('wrongState', 'the pipeline has ended');
 }
 
-/** It begins as `running`, also if its group has finished: only the controller can compute its status. */
+/**
+ * Makes a pipeline of a group that version 0.2 created. The pipeline begins as `running` even if its group has
+ * finished, because only the controller can compute its status.
+ */
 function adoptGroup(
   changes: ChangeSet,
   command: ResumePipelineCommand,
@@ -298,11 +308,11 @@ function adoptGroup(
   const group = state.groups.get(id);
   const record = group?.labels[GROUP_LABELS.record];
   if (group === undefined || record === undefined) return refuse('notFound', `no pipeline has the id ${id}`);
-  // It would start a pipeline that is not counted as one of its own.
+  // A job would thereby start a pipeline that does not count towards the pipelines that it has started.
   if (caller.kind === 'job') return refuse('forbidden', 'a job cannot make a pipeline of a group');
   if (expiryOfPipeline(group) <= now.at) return refuse('gone', 'the pipeline has expired (pipelineTtlMs)');
   const { project, name, createdBy, createdAt, labels } = group;
-  // They are removed with the pipeline, so the caller must be allowed to delete them.
+  // The secrets are removed with the pipeline, so they are adopted only if the caller may delete them.
   const secrets = (mayIn(caller, 'secrets:write', project) ? [...new Set(names)] : [])
     .flatMap((own) => state.secrets.get(secretKey({ project, name: own })) ?? [])
     .filter(({ partOf }) => partOf === undefined);

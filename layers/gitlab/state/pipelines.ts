@@ -13,7 +13,7 @@ import { type Caller, type ChangeSet, type ClusterState, limitOf, mayIn } from '
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { comparePipelines, GitlabTables } from './tables.ts';
 
-/** A pipeline and its group are created and removed together. */
+/** A pipeline and its group, which are created and removed together. */
 export interface PipelineWithGroup {
   readonly pipeline: Pipeline;
   readonly group: Group;
@@ -40,7 +40,9 @@ export function findPipeline(state: ClusterState, id: GroupId): PipelineWithGrou
   return refuse('notFound', `no pipeline has the id ${id}`);
 }
 
-/** Uses up the next number of a project. */
+/**
+ * Uses up the next pipeline number of a project. Returns none if the level or the limit on counters does not allow it.
+ */
 export function assignNumber(changes: ChangeSet, project: string): Pick<Pipeline, 'number'> {
   const { state } = changes;
   if (!clusterHas(state, 'pipelineNumbers')) return {};
@@ -51,7 +53,7 @@ export function assignNumber(changes: ChangeSet, project: string): Pick<Pipeline
   return { number };
 }
 
-/** Reopening ends the cancellation of a group, which must have reached all its jobs first. */
+/** Refuses to reopen a pipeline until the cancellation of its group has reached all jobs, because reopening ends it. */
 export function refuseReopening({ followUps }: ClusterState, id: GroupId): Refusal | null {
   if (!followUps.has(followUpKey('members', id))) return null;
   return refuse('wrongState', 'the jobs of the pipeline are still being cancelled; try again');
@@ -65,8 +67,9 @@ export function refuseWaking(state: ClusterState, id: GroupId): Refusal | null {
 }
 
 /**
- * A pipeline continues with the rights of the caller who retries one of its jobs. The children of its jobs may be in its
- * group too, but no stage depends on them.
+ * Prepares the reopening of the pipeline whose job is retried, which then continues with the rights of the caller.
+ * Returns null for other jobs. That includes the children of a pipeline's jobs, which may be in its group too, but on
+ * which no stage depends.
  */
 export function prepareRetry(
   state: ClusterState,
@@ -79,7 +82,7 @@ export function prepareRetry(
   return refusal ?? { carryOut: (changes) => reopenPipeline(changes, id, owner) };
 }
 
-/** Lets the jobs start that have not run yet. `refuseReopening` must have allowed it. */
+/** Reopens a pipeline, so that the jobs that have not run yet can start. `refuseReopening` must have allowed it. */
 export function reopenPipeline(changes: ChangeSet, id: GroupId, owner: Principal): void {
   const found = findPipeline(changes.state, id);
   if (isRefusal(found)) return;
@@ -87,7 +90,10 @@ export function reopenPipeline(changes: ChangeSet, id: GroupId, owner: Principal
   putPipeline(changes, { ...wokenPipeline(found.pipeline), owner });
 }
 
-/** Also removes its secrets and its group. Jobs that still run are cancelled, and their group stays as an ordinary one. */
+/**
+ * Removes a pipeline with its secrets and its group. If jobs are unfinished, they are cancelled, and their group stays
+ * as an ordinary one.
+ */
 export function removePipeline(changes: ChangeSet, id: GroupId): void {
   const { groups, secrets } = changes.state;
   const found = findPipeline(changes.state, id);
@@ -101,8 +107,8 @@ export function removePipeline(changes: ChangeSet, id: GroupId): void {
 }
 
 /**
- * The pipelines that must be removed so that a project can have another one.
- * @param secretBytes the length of the encrypted secrets of the new one
+ * Returns the pipelines that must be removed so that a project can have another one, or a refusal.
+ * @param secretBytes The length of the new pipeline's encrypted secrets.
  */
 export function roomForPipeline(state: ClusterState, project: string, secretBytes: number): Pipeline[] | Refusal {
   const busy = refuseOverShare(state, 'runningPipelines', [project, 1]);
@@ -115,7 +121,10 @@ export function roomForPipeline(state: ClusterState, project: string, secretByte
   return isRefusal(forSecrets) ? forSecrets : [...new Set([...forRecord, ...forSecrets])];
 }
 
-/** The projects that hold most give way. If their pipelines are all running, those of the project itself do. */
+/**
+ * Returns the idle pipelines to remove to make room under one limit. The projects that hold most give way first. If
+ * their pipelines are all running, those of the requesting project do.
+ */
 function roomIn(
   state: ClusterState,
   limit: 'pipelines' | 'pipelineSecretBytes',
@@ -159,7 +168,10 @@ function countSecretBytes({ secrets }: ClusterState, { project, secrets: names }
   return names.reduce((sum, name) => sum + (secrets.get(secretKey({ project, name }))?.sealed?.length ?? 0), 0);
 }
 
-/** Links a new pipeline to the job that starts it. @param named the job that the request names */
+/**
+ * Links a new pipeline to the job that starts it.
+ * @param named The job that the request names.
+ */
 export function linkToStarter(
   state: ClusterState,
   caller: Caller,
@@ -167,7 +179,9 @@ export function linkToStarter(
 ): Pick<Pipeline, 'job' | 'lineage'> | Refusal {
   if (caller.kind === 'job' && named !== null && named !== caller.job.id)
     return refuse('forbidden', 'job: a job can start a pipeline only in its own name', 'job');
-  const job = caller.kind === 'job' ? caller.job : named === null ? undefined : state.jobs.get(named);
+  let job: UnfinishedJob | undefined;
+  if (caller.kind === 'job') job = caller.job;
+  else if (named !== null) job = state.jobs.get(named);
   if (job === undefined) return { job: null };
   if (!mayIn(caller, 'jobs:write', job.plan.project))
     return refuse('forbidden', 'job: this needs the scope jobs:write in the project of that job', 'job');
@@ -175,7 +189,10 @@ export function linkToStarter(
   return refuseLineage(state, lineage) ?? { job: job.id, lineage };
 }
 
-/** A job cannot escape the limits by starting pipelines from its children. */
+/**
+ * Returns the lineage of a pipeline that a job starts. The job's ancestors are followed, so that a job cannot escape
+ * the limits by starting pipelines from its children.
+ */
 function lineageBelow(state: ClusterState, starter: UnfinishedJob): Lineage {
   let job = starter;
   for (let step = 0; step <= LIMITS.childDepth; step += 1) {

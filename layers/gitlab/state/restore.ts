@@ -8,7 +8,10 @@ import { forgetGitlabJob } from './connection-commands.ts';
 import { putPipeline } from './pipelines.ts';
 import { GitlabTables } from './tables.ts';
 
-/** A restored cluster takes no jobs from a server until the operator connects it again. */
+/**
+ * Disconnects a restored cluster from its GitLab servers until the operator connects them again, unless it is to
+ * continue.
+ */
 export function detach(changes: ChangeSet, mode: 'continue' | 'stop'): RestoreReport {
   const names = mode === 'continue' ? [] : disconnectGitlab(changes);
   const lines = names.map((name) => `quorate gitlab connect --name ${name} --url URL --token TOKEN …`);

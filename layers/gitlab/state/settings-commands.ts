@@ -36,19 +36,20 @@ const isPublic = shape({ ...ATTRIBUTES, value: isString, sealed: oneOf(undefined
 const isPrivate = shape({ ...ATTRIBUTES, value: oneOf(null), sealed: isSealed });
 const isVariable: Check<StoredVariable & { readonly sealed?: string }> = anyOf(isPublic, isPrivate);
 
-/** Changes the pipeline settings of a project. What is absent stays. */
+/** Changes the pipeline settings of a project. Settings that the command does not name stay as they are. */
 export const setPipelineSettings = defineLogCommand({
   kind: 'setPipelineSettings',
   fields: {
     project: isKeyPart,
-    /** A private one has `sealed`: its value, encrypted by the node that received it. */
+    /** The variables to set. A private one has `sealed`, which is its value encrypted by the node that received it. */
     set: listOf(LIMITS.pipelineVariables, isVariable),
     remove: listOf(LIMITS.pipelineVariables, shape(NAME)),
     allowIncludes: optional(listOf(LIMITS.pipelineIncludes, isName)),
     defaultImage: optional(orNull(isName)),
   },
   feature: 'pipelines',
-  // A variable such as BASH_ENV, or an image, runs code in the pipelines of others, with their secrets.
+  // This scope is needed because a variable such as BASH_ENV, or an image, runs code in the pipelines of others, with
+  // their secrets.
   scope: 'secrets:write',
   system: 'mayNot',
   projectsOf: (_, { project }) => [project],
@@ -94,7 +95,10 @@ export const setPipelineSettings = defineLogCommand({
 });
 export type SetPipelineSettingsCommand = CommandOf<typeof setPipelineSettings>;
 
-/** Nodes fetch from these hosts, inside the network of the cluster, and so do the command lines of other users. */
+/**
+ * Refuses a new host for includes unless the caller is an admin. Nodes fetch from these hosts inside the network of the
+ * cluster, and so do the command lines of other users.
+ */
 function refuseNewHost(caller: Caller, before: PipelineSettings | undefined, after: PipelineSettings): Refusal | null {
   const added = after.allowIncludes.find((host) => before?.allowIncludes.includes(host) !== true);
   if (added === undefined || (caller.kind !== 'system' && allows(caller.scopes, 'admin'))) return null;

@@ -12,7 +12,7 @@ declare module '../../../src/state/tables/layer-types.ts' {
     readonly gitlab: GitlabTables;
   }
   interface LayerEvents {
-    /** Reported once per entry, with the record as it is at its end. A null pipeline is gone. */
+    /** Reported once per entry, with the pipeline as it is at the end of that entry, or with null if it was removed. */
     readonly gitlab: { readonly kind: 'pipeline'; readonly id: GroupId; readonly pipeline: Pipeline | null };
   }
 }
@@ -36,8 +36,9 @@ const PIPELINE_INDEXES = {
   },
 } satisfies Rules<Pipeline>;
 
+/** The tables that this layer adds to the state. */
 export class GitlabTables {
-  /** Key: the id of its group. */
+  /** The pipelines, by the ids of their groups. */
   readonly pipelines = new Table<'pipeline', GroupId, Pipeline>('pipeline', {
     counts: [
       { limit: 'pipelines', projectOf: ({ project }) => project },
@@ -47,18 +48,18 @@ export class GitlabTables {
     eventPer: 'entry',
     expiresAt: expiryOfPipeline,
   }).withIndexes(PIPELINE_INDEXES);
-  /** Key: the name of the project. */
+  /** The last pipeline number of each project, by the project's name. */
   readonly pipelineCounters = new Table<'pipelineCounter', string, PipelineCounter>('pipelineCounter', {
     counts: [{ limit: 'pipelineCounters', projectOf: ({ project }) => project }],
   });
-  /** Key: the name of the project. */
+  /** The pipeline settings of each project, by the project's name. */
   readonly pipelineSettings = new Table<'pipelineSettings', string, PipelineSettings>('pipelineSettings', {
     counts: [{ limit: 'allPipelineSettingsLength', projectOf: ({ project }) => project, amountOf: sizeOfSettings }],
   });
   readonly gitlab = new GitlabTable();
 }
 
-/** Older pipelines give way first, and those that wait to be played give way last. */
+/** Orders pipelines by when they give way: older ones first, and those that wait to be played last. */
 export function comparePipelines(a: Pipeline, b: Pipeline): number {
   return Number(isFinished(b)) - Number(isFinished(a)) || a.createdAt - b.createdAt || compareText(a.id, b.id);
 }

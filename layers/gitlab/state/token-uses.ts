@@ -18,6 +18,7 @@ export function usesOfTokens(state: ClusterState, tokens: ReadonlySet<TokenId>):
   ];
 }
 
+/** Transfers pipelines and connections from a rotated token to its replacement. */
 export function moveToken(changes: ChangeSet, from: TokenId, to: TokenId): void {
   const { state } = changes;
   const { gitlab, pipelines } = state.of(GitlabTables);
@@ -30,7 +31,10 @@ export function moveToken(changes: ChangeSet, from: TokenId, to: TokenId): void 
   }
 }
 
-/** A token may own a month of pipelines, too many to write in one entry. A caller that reopens one becomes its owner. */
+/**
+ * Returns whether a rotation must give a pipeline the new token. Ended pipelines are skipped, because a token may own a
+ * month of them, too many to write in one entry. A caller that reopens one becomes its owner anyway.
+ */
 function needsOwner(state: ClusterState, pipeline: Pipeline): boolean {
   if (!clusterHas(state, 'rotationSkipsEndedPipelines') || !isFinished(pipeline) || pipeline.isEstimate) return true;
   return state.groups.get(pipeline.id)?.state !== 'finished';

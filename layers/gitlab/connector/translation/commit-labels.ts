@@ -2,7 +2,9 @@ import { shortText } from '../../../../src/base/fields.ts';
 import type { ReceivedJob } from './received-job.ts';
 import type { ServerVariables } from './server-variables.ts';
 
-/** The labels from which the console shows the commit of a job, and links to it and to the job at its server. */
+/**
+ * Returns the labels from which the console shows a job's commit, and links to the commit and the job at its server.
+ */
 export function commitLabels(job: ReceivedJob, values: Pick<ServerVariables, 'isPrivate'>): Record<string, string> {
   // If a pipeline overrides a variable, the server sends its own value first.
   const valueOf = (name: string): string => {

@@ -1,4 +1,5 @@
-// What the cluster does with each field of a server's job. docs/reference/gitlab-jobs.md is generated from this.
+// This file says what the cluster does with each field of a server's job. docs/reference/gitlab-jobs.md is generated
+// from it.
 import { isObject } from '../../../../src/base/checks.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { shorten } from '../../../../src/base/text.ts';
@@ -7,13 +8,13 @@ import { noEffect, type Support, SUPPORTED, supportOf } from '../../rules/job/su
 const INFORMATION = noEffect('it only informs the runner');
 const BY_NAME = noEffect('as for gitlab-runner, only the name after_script makes a step special');
 
-function all(prefix: string, fields: string): Record<string, Support> {
+function supportedFields(prefix: string, fields: string): Record<string, Support> {
   return Object.fromEntries(fields.split(' ').map((field) => [prefix + field, SUPPORTED]));
 }
 
-function ofImage(prefix: string): Record<string, Support> {
+function imageFields(prefix: string): Record<string, Support> {
   return {
-    ...all(prefix, 'name entrypoint'),
+    ...supportedFields(prefix, 'name entrypoint'),
     [`${prefix}executor_opts.docker.platform`]: {
       state: 'supported',
       note: 'it selects machines; nothing is emulated',
@@ -24,45 +25,49 @@ function ofImage(prefix: string): Record<string, Support> {
   };
 }
 
-/** The entries of a list have the path of the list. A name that ends with `*` stands for all others that begin so. */
+/**
+ * The support for each field, by its path. The entries of a list have the path of the list. A name that ends with `*`
+ * stands for all other fields with that prefix.
+ */
 export const JOB_FIELDS: Readonly<Record<string, Support>> = {
-  ...all('', 'id token'),
+  ...supportedFields('', 'id token'),
   allow_git_fetch: noEffect('every job starts in an empty folder'),
-  ...all('artifacts.', 'name paths exclude untracked when artifact_type artifact_format expire_in'),
-  ...all('cache.', 'key paths untracked policy when fallback_keys'),
-  ...all('credentials.', 'type url username password'),
-  ...all('dependencies.', 'id name token artifacts_file'),
-  ...all('features.', 'failure_reasons token_mask_prefixes'),
+  ...supportedFields('artifacts.', 'name paths exclude untracked when artifact_type artifact_format expire_in'),
+  ...supportedFields('cache.', 'key paths untracked policy when fallback_keys'),
+  ...supportedFields('credentials.', 'type url username password'),
+  ...supportedFields('dependencies.', 'id name token artifacts_file'),
+  ...supportedFields('features.', 'failure_reasons token_mask_prefixes'),
   'features.*': INFORMATION,
-  ...all('git_info.', 'repo_url repo_object_format ref sha refspecs depth protected'),
+  ...supportedFields('git_info.', 'repo_url repo_object_format ref sha refspecs depth protected'),
   'git_info.*': INFORMATION,
-  ...all('hooks.', 'name script'),
-  ...ofImage('image.'),
+  ...supportedFields('hooks.', 'name script'),
+  ...imageFields('image.'),
   'image.executor_opts.docker.user': SUPPORTED,
   inputs: { state: 'refused', note: 'use variables instead' },
-  ...all('job_info.', 'name project_id'),
+  ...supportedFields('job_info.', 'name project_id'),
   'job_info.*': INFORMATION,
   policy_options: INFORMATION,
   run: { state: 'refused', note: 'use script instead' },
   'runner_info.timeout': SUPPORTED,
   'runner_info.*': INFORMATION,
   secrets: { state: 'refused', note: 'use masked variables, or id_tokens and a client in the script' },
-  ...ofImage('services.'),
-  ...all('services.', 'alias command variables'),
+  ...imageFields('services.'),
+  ...supportedFields('services.', 'alias command variables'),
   'services.executor_opts.docker.user': { state: 'warning', note: 'the user of the image is used' },
-  ...all('steps.', 'name script'),
+  ...supportedFields('steps.', 'name script'),
   'steps.allow_failure': BY_NAME,
   'steps.timeout': noEffect('as for gitlab-runner, only the timeout of the job counts'),
   'steps.when': BY_NAME,
   suspend_options: { state: 'warning', note: 'the folder of every job is deleted' },
-  ...all('variables.', 'key value public masked file raw'),
+  ...supportedFields('variables.', 'key value public masked file raw'),
 };
 
 const UNKNOWN = { state: 'warning', note: 'this version of Quorate does not know it' } as const;
 
 /**
- * @returns warnings about the fields that are set and ignored
- * @throws Rejection `invalidRequest` for a field without which the job would do something else
+ * Checks the fields that a job sets against `JOB_FIELDS`.
+ * @returns Warnings about the fields that are set and ignored.
+ * @throws Rejection `invalidRequest` for an unsupported field without which the job would do something else.
  */
 export function checkFields(job: unknown): readonly string[] {
   return Array.from(new Map(fieldsOf(job, '')), ([path, { state, note }]) => {
@@ -84,7 +89,7 @@ function* fieldsOf(value: unknown, prefix: string): Generator<readonly [string, 
   }
 }
 
-/** Servers send `run` as JSON in a text. */
+/** Returns whether a field counts as not set. Servers send `run` as JSON in a string, which is then `[]` or `null`. */
 function isEmpty(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0;
   if (isObject(value)) return Object.values(value).every((inner) => !inner);

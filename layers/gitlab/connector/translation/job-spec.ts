@@ -25,18 +25,19 @@ import type { ReceivedImage, ReceivedJob, ReceivedVariable } from './received-jo
 import { credentialsOf, registryOf } from './registry-credentials.ts';
 import { ServerVariables } from './server-variables.ts';
 
-/** What GitLab's own runner assumes. */
+/** The timeout of a job for which the server names none. GitLab's own runner assumes the same. */
 const DEFAULT_TIMEOUT_S = 2 * 60 * 60;
 
+/** What the translation of a server's job needs to know about the cluster that will run it. */
 export interface Target {
   /** The id that the job will have in the cluster. */
   readonly id: JobId;
   readonly connection: Pick<GitlabConnection, 'name' | 'template' | 'ca' | 'defaultImage'>;
-  /** The root digest of what it gets from other jobs; null: nothing. */
+  /** The root digest of the artifacts that the job gets from other jobs, or null if there are none. */
   readonly dependencies: string | null;
-  /** Of the cluster. */
+  /** The level of the cluster. */
   readonly level: number;
-  /** Why the cluster has refused privileges for its Docker daemons. Absent: it asks for them. */
+  /** Why the cluster has refused privileges for the job's Docker daemons. Without this, the job asks for them. */
   readonly whyUnprivileged?: string;
 }
 
@@ -58,7 +59,10 @@ export interface TranslatedJob {
   readonly hasScriptTimeout: boolean;
 }
 
-/** @throws Rejection when the cluster cannot run such a job */
+/**
+ * Translates a job of a GitLab server into a spec, its secrets and the artifacts to upload.
+ * @throws Rejection if the cluster cannot run such a job.
+ */
 export function toJobSpec(job: ReceivedJob, target: Target): TranslatedJob {
   const { id, connection, dependencies, level, whyUnprivileged } = target;
   const { name, template, ca, defaultImage } = connection;
@@ -157,7 +161,7 @@ function scriptsOf({
   };
 }
 
-/** The password is taken out of the URL, which everybody may read who may read the job. */
+/** Returns the repository of a job. The password is removed from the URL, which every reader of the job can see. */
 function sourcesOf({ git_info: git }: ReceivedJob): { readonly sources: Sources; readonly password: string | null } {
   if (!git?.repo_url) return { sources: { kind: 'none' }, password: null };
   const url = URL.parse(git.repo_url);
@@ -179,7 +183,10 @@ function sourcesOf({ git_info: git }: ReceivedJob): { readonly sources: Sources;
   return { sources, password: password || null };
 }
 
-/** As gitlab-runner does, it takes the path from the repository's URL, because a pipeline can set every variable. */
+/**
+ * Returns the project's path. Like gitlab-runner, this uses the repository's URL, since a pipeline can set any
+ * variable.
+ */
 function projectPathOf({ git_info: git, job_info: info }: ReceivedJob): string {
   const url = URL.parse(git?.repo_url ?? '');
   const path = url?.host ? url.pathname.replace(/\.git$/, '') : '';
@@ -195,11 +202,14 @@ function imageOf({ name, entrypoint, executor_opts: options }: ReceivedImage): I
   };
 }
 
-/** The variables of a service are written in the configuration, so they are public although the server does not say so. */
+/**
+ * Translates a service. Its variables are written in the configuration, so they are public although the server does not
+ * say so.
+ */
 function serviceOf(service: ReceivedJob['services'][number], values: ServerVariables): Service {
   return {
     ...imageOf(service),
-    // `checkFields` has warned about it.
+    // A service runs as the user of its image. `checkFields` has warned if the job names another.
     user: null,
     aliases: service.alias.match(/[^\s,]+/g) ?? [],
     command: service.command.length > 0 ? service.command : null,
@@ -208,15 +218,19 @@ function serviceOf(service: ReceivedJob['services'][number], values: ServerVaria
 }
 
 /**
- * The job is submitted with the rights of an admin, but authors of pipelines must not get the images of other
- * projects of the cluster. For GitLab such a name is one of Docker Hub.
+ * Returns the name of the image to use. The job is submitted with the rights of an admin, but authors of pipelines must
+ * not get the images of other projects of the cluster. Such a name is therefore read as one of Docker Hub, as GitLab
+ * would read it.
  */
 function imageFor(project: string, image: string): string {
   const own = clusterImage(image);
   return own === null || own.repository.project === project ? image : `docker.io/${image}`;
 }
 
-/** Before 18.3, GitLab has only the variable. If a pipeline overrides it, the server sends both values. */
+/**
+ * Returns whether a job runs for a protected ref. Before 18.3, GitLab says so only in a variable. If a pipeline
+ * overrides that variable, the server sends both values, so all must agree.
+ */
 function hasProtectedRef({ git_info: git, variables }: ReceivedJob): boolean {
   const given = variables.filter(({ key }) => key === 'CI_COMMIT_REF_PROTECTED');
   return git?.protected ?? (given.length > 0 && given.every(({ value }) => value === 'true'));

@@ -3,7 +3,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { checkFields } from './field-support.ts';
 
-/** What a GitLab server sends to describe a job. `JOB_FIELDS` also has the fields that are not used here. */
+// These schemas describe a job as a GitLab server sends it. `JOB_FIELDS` also has the fields that are not used here.
 
 const text = z
   .string()
@@ -77,7 +77,7 @@ export type ReceivedImage = z.output<typeof image>;
 
 const service = z.object({ ...image.shape, alias: text, command: texts, variables: listOf(variable) });
 
-/** What is needed to report on a job, also on one that cannot be read otherwise. */
+/** The fields that are needed to report on a job, even on one whose other fields cannot be read. */
 export const jobHandle = z.object({
   id: z.int().positive(),
   token: z.string().min(1).max(LIMITS.gitlabTokenLength),
@@ -101,12 +101,15 @@ export const jobSchema = z.object({
 });
 export type ReceivedJob = z.output<typeof jobSchema> & { readonly warnings: readonly string[] };
 
-/** The failure reasons that the server knows, also for a job that cannot be read otherwise. */
+/** Returns the failure reasons that the server knows, even if the other fields of the job cannot be read. */
 export function failureReasonsOf(description: unknown): readonly string[] {
   return jobSchema.pick({ features: true }).safeParse(description).data?.features?.failure_reasons ?? [];
 }
 
-/** @throws Rejection `invalidRequest` */
+/**
+ * Parses the description of a job.
+ * @throws Rejection `invalidRequest` if it has an unknown form or a field that is refused.
+ */
 export function readJob(description: unknown): ReceivedJob {
   const warnings = checkFields(description);
   const read = jobSchema.safeParse(description);

@@ -16,12 +16,12 @@ const dockerConfig = z.object({
 const DOCKER_HUB = 'docker.io';
 
 export interface RegistryCredentials {
-  /** `USER:PASSWORD` by the host of the registry. */
+  /** The logins as `USER:PASSWORD`, by the host of the registry. */
   readonly logins: ReadonlyMap<string, string>;
   readonly warnings: readonly string[];
 }
 
-/** Those that the server sends, and those in `DOCKER_AUTH_CONFIG`, which override them. */
+/** Returns the logins that the server sends, and those in `DOCKER_AUTH_CONFIG`, which override them. */
 export function credentialsOf({ credentials, variables }: ReceivedJob): RegistryCredentials {
   const logins = new Map(
     credentials
@@ -40,7 +40,9 @@ export function credentialsOf({ credentials, variables }: ReceivedJob): Registry
   return { logins, warnings: hasHelpers ? ['credHelpers and credsStore in DOCKER_AUTH_CONFIG are ignored'] : [] };
 }
 
-/** As for Docker, a first part without a dot or a port is a user of Docker Hub. */
+/**
+ * Returns the host of an image's registry. As in Docker, a first part without a dot or a port is a user of Docker Hub.
+ */
 export function registryOf(image: string): string {
   const first = image.slice(0, Math.max(image.indexOf('/'), 0));
   return /[.:]|^localhost$/.test(first) ? hostOf(first) : DOCKER_HUB;

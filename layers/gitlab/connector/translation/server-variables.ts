@@ -6,40 +6,42 @@ import type { Part, Variable, Variables } from '../../rules/job/variables.ts';
 import type { ReceivedVariable } from './received-job.ts';
 
 /**
- * GitLab masks no shorter values. Short private ones, such as a port or the name of a branch, occur in other texts by
- * chance.
+ * The shortest private value that is looked for in other texts. GitLab masks no shorter values, and short ones, such as
+ * a port or the name of a branch, occur in other texts by chance.
  */
 const HIDDEN_LENGTH_MIN = 8;
 
 /** A character of a value takes at most this many bytes in a secret. */
 const CHARACTER_MAX_BYTES = 4;
 
+/** A secret that holds the lines of several private values. */
 interface PackedSecret {
   readonly name: string;
   readonly lines: string[];
-  /** With a line break after each line. */
+  /** The size of the lines, with a line break after each. */
   bytes: number;
 }
 
 /** The variables of a server's job, with the private values moved to secrets. */
 export class ServerVariables {
   readonly variables: Variable[] = [];
-  /** The private ones that GitLab would show in a log, with their values. */
+  /** The private variables that GitLab would show in a log, with their values. */
   readonly unmasked: Variable[] = [];
-  /** The keys of those that GitLab calls public. Some may contain a private value. */
+  /** The keys of the variables that GitLab calls public. Some of them may still contain a private value. */
   readonly publicKeys: readonly string[];
   readonly #secret: string;
-  /** Each becomes one variable of the job's process, whose size Linux limits. */
+  /** The secrets so far. Each becomes one variable of the job's process, whose size Linux limits. */
   readonly #packed: PackedSecret[] = [];
   readonly #private: readonly string[];
   readonly #masked: readonly string[];
-  /** With all values. */
+  /** All variables with their real values, from which references are resolved. */
   readonly #readable: Variables;
-  #ofServices = 0;
+  /** The number of variables of services that were made private, which numbers their keys. */
+  #serviceVariableCount = 0;
 
   /**
-   * @param secret the name of the first secret, with which the names of the others begin
-   * @param complete adds the variables of the runner, to which values may refer
+   * @param secret The name of the first secret, with which the names of the others begin.
+   * @param complete Adds the variables of the runner, to which values may refer.
    */
   constructor(received: readonly ReceivedVariable[], secret: string, complete: (given: Variable[]) => Variables) {
     this.#secret = secret;
@@ -50,20 +52,25 @@ export class ServerVariables {
     const latest = [...new Map(received.map((last) => [last.key, last])).values()];
     this.publicKeys = latest.filter(isPublic).map(({ key }) => key);
     for (const one of latest) {
-      // GitLab has replaced references, but still calls a variable public that has a private value now.
+      // GitLab has expanded references, but still calls a variable public that has thereby got a private value.
       if (isPublic(one) && !this.isPrivate(one.value)) this.variables.push(variableOf(one));
       else this.#addPrivate(one);
     }
   }
 
-  /** @returns the variable for the service. If its value is private, it refers to variables that the job gets for it */
+  /**
+   * Returns a variable of a service. If its value is private, the result refers to variables that are added to the job.
+   */
   addOfService(received: ReceivedVariable): Variable {
     if (!received.masked && !this.isPrivate(received.value)) return variableOf(received);
-    this.#ofServices += 1;
-    return this.#withReferences(received, `QUORATE_SERVICE_${this.#ofServices}`);
+    this.#serviceVariableCount += 1;
+    return this.#withReferences(received, `QUORATE_SERVICE_${this.#serviceVariableCount}`);
   }
 
-  /** The values of the secrets by their names. @throws Rejection `tooLarge` */
+  /**
+   * Returns the values of the secrets by their names.
+   * @throws Rejection `tooLarge`
+   */
   secrets(): Map<string, string> {
     if (this.#packed.reduce((sum, { bytes }) => sum + bytes, 0) <= LIMITS.gitlabJobBytes)
       return new Map(this.#packed.map(({ name, lines }) => [name, lines.join('\n')]));
@@ -71,6 +78,7 @@ export class ServerVariables {
     throw new Rejection('tooLarge', `the variables that are not public have more than ${limit}`);
   }
 
+  /** Returns whether a text contains the value of a private variable. */
   isPrivate(text: string): boolean {
     return this.#private.some((value) => text.includes(value));
   }
@@ -84,9 +92,9 @@ export class ServerVariables {
   }
 
   /**
-   * Paths are known only where the job runs. A value with one refers to it, and to a variable for each text around it.
-   * A file that is too large for one secret refers to a variable for each of its pieces.
-   * @param prefix with which the keys of these variables begin
+   * Stores a private value in pieces, and returns a variable that refers to them. This is needed for a value that
+   * contains a path, which is known only where the job runs, and for a file that is too large for one secret.
+   * @param prefix The beginning of the keys of the variables that hold the pieces.
    */
   #withReferences(received: ReceivedVariable, prefix: string): Variable {
     const variable = variableOf(received);
@@ -131,7 +139,10 @@ function fitsOneSecret(text: string): boolean {
   return Buffer.byteLength(text) + text.split('\n').length * UNMASKED_LINE.length <= LIMITS.gitlabVariablesBytes;
 }
 
-/** The pieces have about the same length, because a short one would be masked wherever it occurs by chance. */
+/**
+ * Splits a text into pieces that each fit into a secret. The pieces have about the same length, because a short one
+ * would be masked wherever it occurs by chance.
+ */
 function piecesOf(text: string): readonly string[] {
   if (fitsOneSecret(text)) return [text];
   const characters = Array.from(text);

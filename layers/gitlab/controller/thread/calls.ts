@@ -1,27 +1,29 @@
 import type { JobDefinitionView, PipelineJobsView } from '../../api/pipeline-view.ts';
 import type { PipelineSubject, PipelineSummary } from '../../rules/pipelines/pipeline.ts';
 
-/** What the main thread and the pipeline thread ask of each other. */
+// This file declares the calls that the main thread and the pipeline thread make to each other.
 
 export interface ThreadData {
-  /** Of this node's HTTP API. */
+  /** The URL of this node's HTTP API. */
   readonly url: string;
-  /** With the proxy variables, which only includes may use. */
+  /** The node's environment, including the proxy variables, which only the download of includes may use. */
   readonly env: NodeJS.ProcessEnv;
 }
 
+/** The pipeline that a call concerns, and the token with which the thread reaches it through the API. */
 export interface Access {
   readonly pipeline: string;
-  /** Valid only at this node, and only during the call. */
+  /** A token that is valid only at this node, and only during the call. */
   readonly token: string;
 }
 
+/** The parameters of a task that drives a pipeline. */
 export interface Driving {
-  /** Of this task, unique in the process. */
+  /** The number of the task, which is unique in the process. */
   readonly number: number;
   /** The job that has started the pipeline. */
   readonly job: string | null;
-  /** The token can only read, so the task only follows the jobs. It reports this problem until they have ended. */
+  /** Set if the token can only read, so that the task only follows the jobs. It reports this problem until they end. */
   readonly observes?: { readonly problem: string | null };
   /** The log index that the node has applied. */
   readonly index: number;
@@ -29,42 +31,48 @@ export interface Driving {
   readonly level: number;
 }
 
+/** The summary of a pipeline as a thread reports it to the controller. */
 export interface Progress extends PipelineSummary {
-  /** The log index of the last change that it reflects. */
+  /** The log index of the last change that the summary reflects. */
   readonly asOf: number;
 }
 
+/** The result of playing or retrying jobs: decisions that are stored as a blob, but not yet in effect. */
 export interface StoredDecisions {
   /** The digests of the decisions before and after. */
   readonly decisions: { readonly from: string | null; readonly to: string };
   readonly jobs: readonly string[];
-  /** What the state lacks of a pipeline that version 0.2 has started. */
+  /** The facts that the state lacks if version 0.2 has started the pipeline. */
   readonly adopt: PipelineSubject & { readonly secrets: readonly string[] };
 }
 
+/** The calls from the main thread to the pipeline thread. */
 export interface ThreadCalls {
   ping(): Promise<void>;
   /** Advances a pipeline until no job is due or running. */
   drive(access: Access, driving: Driving, signal: AbortSignal): Promise<Progress>;
-  /** @param job null: the group has changed */
+  /** Tells a task that a job has changed, or with null its group. */
   changed(task: number, job: string | null, index: number): Promise<void>;
   listJobs(access: Access, page: JobsPage): Promise<PipelineJobsView>;
   jobDefinition(access: Access, job: string): Promise<JobDefinitionView>;
   decide(access: Access, action: PipelineAction): Promise<StoredDecisions>;
 }
 
-/** The first argument is the number of a task that drives. */
+/** The calls from the pipeline thread to the main thread. The first argument is the number of a task that drives. */
 export interface NodeCalls {
-  /** A task that waits for jobs cannot be the reason why the thread dies. */
+  /** Reports whether a task works or waits. A task that waits for jobs cannot be the reason why the thread dies. */
   activity(task: number, activity: 'working' | 'waiting'): Promise<void>;
   progress(task: number, progress: Progress): Promise<void>;
-  /** The values of the pipeline's own secrets by their names, and the hosts in the settings of its project. */
+  /** Returns the values of the pipeline's own secrets by their names, and the hosts in the settings of its project. */
   childSources(task: number): Promise<ChildSources>;
-  /** The values of secrets of the pipeline's project, to mask them. `unknown`: one has changed since that time. */
+  /**
+   * Returns the values of secrets of the pipeline's project for masking, or `unknown` if one has changed after `since`.
+   */
   jobSecrets(task: number, names: readonly string[], since: number): Promise<readonly string[] | 'unknown'>;
   warn(task: number, job: string, reason: string): Promise<void>;
 }
 
+/** What a node supplies for the evaluation of child pipelines: secrets, and the hosts that includes may come from. */
 export interface ChildSources {
   readonly secrets: ReadonlyMap<string, string>;
   readonly hosts: readonly string[];
@@ -72,7 +80,7 @@ export interface ChildSources {
 
 export type PipelineAction =
   | { readonly kind: 'play'; readonly job: string; readonly variables: Readonly<Record<string, string>> }
-  /** Null: all jobs that have failed or were cancelled. */
+  /** If `jobs` is null, all jobs that have failed or were cancelled are retried. */
   | { readonly kind: 'retry'; readonly jobs: readonly string[] | null };
 
 export interface JobsPage {

@@ -34,18 +34,18 @@ interface DriveDependencies {
 
 type DriveOptions = Driving & { readonly id: string; readonly signal: AbortSignal };
 
-/** Advances one pipeline. It follows no events: the main thread names the jobs that have changed. */
+/** Advances one pipeline. It follows no event stream: the main thread names the jobs that have changed. */
 export class Drive {
   readonly #dependencies: DriveDependencies;
   readonly #options: DriveOptions;
   readonly #reports: JUnitReports;
-  /** The log index of the last change by the id of the job; null stands for the group. */
+  /** The log index of the last change, by the id of the job. The key null stands for the group. */
   #changed = new Map<string | null, number>();
   #wake = Promise.withResolvers<void>();
   #asOf: number;
-  /** Why its project accepts no job, until the next try. */
+  /** Why the pipeline's project accepts no job, or null. It is cleared before the next try. */
   #overQuota: string | null = null;
-  /** By the full name of a trigger job: why only the user's machine can start it. */
+  /** Why only the user's machine can start a trigger job, by the job's full name. */
   readonly #needsUser = new Map<string, string>();
 
   constructor(dependencies: DriveDependencies, options: DriveOptions) {
@@ -111,11 +111,11 @@ export class Drive {
   async #nextChanges(state: PipelineState): Promise<readonly string[] | 'all'> {
     const { node } = this.#dependencies;
     const { number, observes, signal } = this.#options;
-    // Only now that the successors are submitted.
+    // Reports are recorded only here, after the jobs that were due have been submitted.
     if (observes === undefined) this.#reports.record(state);
     void node.progress(number, { ...this.#progressOf(state), ...observes });
     const wake = this.#wake;
-    // Parsing a report can end the thread too.
+    // The task counts as waiting only once its reports are recorded, because parsing a report can end the thread too.
     void this.#reports.settled().then(() => (wake === this.#wake ? node.activity(number, 'waiting') : undefined));
     const timer = this.#overQuota === null ? undefined : setTimeout(this.#wake.resolve, QUOTA_PAUSE_MS);
     if (!signal.aborted) await this.#wake.promise;
@@ -144,9 +144,9 @@ export class Drive {
     const problem = this.#overQuota ?? needsUser;
     // The status of the pipeline leaves out children that no trigger job waits for.
     const isActive = problem !== null || counts.running !== undefined || counts.ready !== undefined;
-    const status =
-      isActive || state.status === 'ready' ? 'running' : state.status === 'blocked' ? 'manual' : state.status;
-    return { status, counts, problem, asOf: this.#asOf };
+    const progress = { counts, problem, asOf: this.#asOf };
+    if (isActive || state.status === 'ready') return { status: 'running', ...progress };
+    return { status: state.status === 'blocked' ? 'manual' : state.status, ...progress };
   }
 }
 
@@ -155,9 +155,9 @@ function isOverQuota(error: unknown): error is ApiError {
 }
 
 /**
- * What child pipelines get at a node: what was recorded with the pipeline, the values of its private variables, and
- * remote files from the hosts that its project allows. Never a folder of the node, and never git, which would use the
- * node's credentials. Everything else throws `NotRecorded`.
+ * Returns the sources that child pipelines get at a node: what was recorded with the pipeline, the values of its
+ * private variables, and remote files from the hosts that its project allows. They never get a folder of the node, nor
+ * git, which would use the node's credentials. Everything else throws `NotRecorded`.
  */
 export function clusterSources(
   record: Pick<RunRecord, 'recorded' | 'secrets' | 'variables'>,

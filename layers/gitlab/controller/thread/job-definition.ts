@@ -10,10 +10,10 @@ import { type GivenVariables, inScope, type Variable, Variables } from '../../ru
 import { toCommitView } from './commit-view.ts';
 
 /** A job in the plan of a pipeline, which may be a child. */
-interface Found {
+interface PlannedJobLocation {
   readonly record: PipelineRecord;
   readonly planned: PlannedJob;
-  /** The names of the trigger jobs above it. */
+  /** The names of the trigger jobs above the job. */
   readonly above: readonly string[];
 }
 
@@ -38,7 +38,7 @@ async function findInPlan(
   job: JobView,
   digest: string,
   above: readonly string[],
-): Promise<Found | null> {
+): Promise<PlannedJobLocation | null> {
   const record = await readRecord<PipelineRecord>(client, digest);
   const { jobs } = record.plan;
   const planned = jobs.find(({ name }) => hashJobPath([...above, name]) === job.spec.labels?.[LABELS.job]);
@@ -53,7 +53,10 @@ async function findInPlan(
   return null;
 }
 
-/** Each retry of a trigger job has a new child. A job belongs to the last one that was created before it. */
+/**
+ * Returns the digest of the record of the child pipeline that a job belongs to. Each retry of a trigger job has a new
+ * child, and the job belongs to the last one that was created before it.
+ */
 async function childRecordFor(
   client: QuorateClient,
   { group, submittedAt }: JobView,
@@ -66,7 +69,10 @@ async function childRecordFor(
   return undefined;
 }
 
-/** Only the last play and the last reset are stored. A retry passes the variables of a job on to its next generation. */
+/**
+ * Returns the variables with which a job was played. Only the last play and the last reset are stored, but a retry
+ * passes the variables of a job on to its next generation.
+ */
 function playedWith({ played, reset = {} }: Decisions, { spec: { labels = {} } }: JobView): readonly Variable[] {
   const key = labels[LABELS.job] ?? '';
   const generation = Number(labels[LABELS.generation] ?? 0);
@@ -74,7 +80,10 @@ function playedWith({ played, reset = {} }: Decisions, { spec: { labels = {} } }
   return [reset[key], played[key]].find((next) => next?.generation === generation + 1)?.variables ?? [];
 }
 
-function toDefinitionView({ record, planned, above }: Found, played: readonly Variable[]): JobDefinitionView {
+function toDefinitionView(
+  { record, planned, above }: PlannedJobLocation,
+  played: readonly Variable[],
+): JobDefinitionView {
   const { preGetSourcesScript = [], script = [], afterScript = [] } = planned.kind === 'script' ? planned : {};
   const given = { ...record.variables, pipeline: [...record.variables.pipeline, ...played] };
   return {
@@ -88,7 +97,10 @@ function toDefinitionView({ record, planned, above }: Found, played: readonly Va
   };
 }
 
-/** References to private variables stay as they are, and so do those to variables that only the running job has. */
+/**
+ * Returns the variables of a job with their sources. References are not expanded if they name a private variable, or
+ * one that only the running job has.
+ */
 function variableViews(given: GivenVariables, planned: PlannedJob): JobDefinitionView['variables'] {
   const keysOf = (variables: readonly Variable[]): ReadonlySet<string> => new Set(variables.map(({ key }) => key));
   const ofPipeline = keysOf(given.pipeline);

@@ -14,16 +14,16 @@ import { toCommitView } from './commit-view.ts';
 
 const MAX_CACHED_JOBS = 20_000;
 
-type Listed = Omit<PipelineJobsView, 'nextCursor'> & { readonly index: number };
+type JobList = Omit<PipelineJobsView, 'nextCursor'> & { readonly index: number };
 
 /** Answers `GET /v1/pipelines/:id/jobs`. A list is kept until its group changes, for further pages and readers. */
 export class JobLists {
-  readonly #lists = new LRUCache<string, Listed>({
+  readonly #lists = new LRUCache<string, JobList>({
     maxSize: MAX_CACHED_JOBS,
     sizeCalculation: ({ items }) => items.length + 1,
   });
 
-  /** The cursor is the number of jobs before the page. */
+  /** Returns one page of a pipeline's jobs. The cursor is the number of jobs before the page. */
   async page(client: QuorateClient, id: string, page: JobsPage): Promise<PipelineJobsView> {
     const { limit, cursor = '0' } = page;
     if (!/^\d{1,9}$/.test(cursor))
@@ -45,7 +45,10 @@ export class JobLists {
   }
 }
 
-/** The list that another caller has left must not decide who gets an answer. */
+/**
+ * Returns whether the caller may read the record of a pipeline. A list that was cached for another caller must not
+ * reach one who could not have computed it.
+ */
 function canRead({ blobs }: QuorateClient, record: string): Promise<boolean> {
   return blobs.stat(parseName(record).hash).then(
     () => true,
@@ -53,7 +56,7 @@ function canRead({ blobs }: QuorateClient, record: string): Promise<boolean> {
   );
 }
 
-function listOf(run: StoredRun): Listed {
+function listOf(run: StoredRun): JobList {
   const state = run.state();
   const stages = [...Map.groupBy(state.jobs, ({ planned }) => planned.stage)];
   const commit = toCommitView(state.variables);
@@ -92,7 +95,7 @@ function toPipelineJobView(job: JobState): PipelineJobView {
   };
 }
 
-/** A trigger job that waits for its child ends with the last job of that. */
+/** Returns when a job ended, or null. A trigger job that waits for its child pipeline ends with that one's last job. */
 function finishedAt({ planned, status, view, child }: JobState): string | null {
   if (view === null || !isFinalView(view) || status === 'running' || status === 'manual') return null;
   const inner = child !== null && planned.kind === 'trigger' && planned.strategy !== null ? child.jobs : [];

@@ -15,11 +15,11 @@ import {
 interface ReportOptions {
   readonly signal: AbortSignal;
   readonly secretsOf: (names: readonly string[], since: number) => Promise<readonly string[] | 'unknown'>;
-  /** The cluster has refused even a run without cases. That does not change the result of the pipeline. */
+  /** Called if the cluster refuses even a test run without cases. That does not change the result of the pipeline. */
   readonly onFailure: (job: string, reason: string) => void;
 }
 
-type Described = Pick<Reports, 'name' | 'branch'> & { readonly hasIdentity: boolean };
+type ReportDescription = Pick<Reports, 'name' | 'branch'> & { readonly hasIdentity: boolean };
 
 /** Records `artifacts:reports:junit` of the jobs of one pipeline as test runs, one after the other. */
 export class JUnitReports {
@@ -34,7 +34,7 @@ export class JUnitReports {
     this.#options = options;
   }
 
-  /** Begins with the jobs that have ended since the last call. */
+  /** Queues the reports of the jobs that have ended since the last call. */
   record(state: PipelineState): void {
     for (const job of allJobs(state)) {
       const { planned, view } = job;
@@ -50,18 +50,21 @@ export class JUnitReports {
     }
   }
 
-  /** Resolves when those that it has begun with are recorded, or have failed. */
+  /** Resolves when all reports that are queued so far have been recorded, or have failed. */
   settled(): Promise<void> {
     return this.#queue;
   }
 
-  /** @throws an error that may not occur with another token or at another time */
+  /**
+   * Waits for the queued reports.
+   * @throws The first error that might not occur with another token or at another time.
+   */
   async finished(): Promise<void> {
     await this.#queue;
     if (this.#failure !== null) throw this.#failure;
   }
 
-  async #record(view: JobView, { name, branch, hasIdentity }: Described): Promise<void> {
+  async #record(view: JobView, { name, branch, hasIdentity }: ReportDescription): Promise<void> {
     const { signal, secretsOf } = this.#options;
     signal.throwIfAborted();
     const found = await this.#filesOf(view);

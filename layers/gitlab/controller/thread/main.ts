@@ -15,7 +15,7 @@ import { JobLists } from './job-lists.ts';
 
 // The entry file of the pipeline thread. It is a client of its node's HTTP API, and has no other access to the cluster.
 
-/** For all pipelines together, so that their requests do not pile up in the thread of consensus. */
+/** The limit for all pipelines together, so that their requests do not pile up in the thread that runs consensus. */
 const MAX_CONCURRENT_REQUESTS = 64;
 
 const { url, env } = workerData as ThreadData;
@@ -43,12 +43,14 @@ parent.serve<ThreadCalls>({
   decide: (access, action) => decide(clientFor(access), access.pipeline, action).catch(rethrow),
 });
 
-/** It does not repeat refused requests itself, so that a project over its quota is noticed at once. */
+/**
+ * Returns a client that does not repeat refused requests itself, so that a project over its quota is noticed at once.
+ */
 function clientFor({ token }: Access): QuorateClient {
   return new QuorateClient({ urls: [url], token, fetch: limited, busyMs: 0, unreachableMs: 0, onWarning() {} });
 }
 
-/** Only rejections and faults keep their kind on the way to the main thread. */
+/** Rethrows an error as a rejection or a fault, because only these keep their kind on the way to the main thread. */
 function rethrow(error: unknown): never {
   if (error instanceof UsageError) throw new Rejection('notFound', error.message);
   if (error instanceof ApiError && error.status < 500) throw new Rejection(error.code as RejectionCode, error.message);

@@ -13,20 +13,23 @@ export interface ReportedEnd {
 interface Evidence {
   /** The end of the log. */
   readonly lastOutput: string;
-  /** Those of the reading, masked. */
+  /** The runner's last messages from the `FramedReading`, with secrets masked. */
   readonly messages: string;
-  /** An archive has arrived, even if none of its files was kept. */
+  /** Whether an archive has arrived, even if none of its files was kept. */
   readonly hasUploaded: boolean;
 }
 
 const NOTHING = { exitCode: null, signal: null, reason: null, usage: null } as const;
 
-/** The last line of the log when a runner is stopped. */
+/** Matches the last line of the log of a runner that was stopped. */
 const STOPPED = /aborted: (terminated|interrupt|quit)/;
 
 const NO_UPLOAD = `${OUTPUTS_NOT_KEPT}: its runner uploaded nothing, and the end of its log is lost`;
 
-/** @param lastOutput the end of the log */
+/**
+ * Translates a runner's report into the end of an attempt.
+ * @param lastOutput The end of the log.
+ */
 export function toAttemptEnd(
   { state, exit_code: exitCode = 1, failure_reason: reason }: ReportedEnd,
   lastOutput: string,
@@ -50,7 +53,8 @@ export function toAttemptEnd(
 }
 
 /**
- * As `toAttemptEnd`, for logs that show how the command ended. This separates its failures from the runner's.
+ * Translates a report like `toAttemptEnd`, for a framed log. Such a log shows how the command ended, which separates
+ * the command's failures from the runner's.
  */
 export function toFramedEnd(
   report: ReportedEnd,
@@ -84,7 +88,10 @@ export function toFramedEnd(
   }
 }
 
-/** The streams that are not complete, and why. A command that was stopped may have had no time to end them. */
+/**
+ * Returns the streams that are incomplete, with the reason. An open stream of a command that was stopped does not count
+ * unless the log is over its limit, because the command may have had no time to end it.
+ */
 export function cutsOf({ streams, command, isOverLimit }: FramedReading, { outcome }: AttemptEnd) {
   const hasRun = command.kind !== 'notStarted' && (outcome === 'succeeded' || outcome === 'failed');
   const why = isOverLimit ? 'at the output_limit of its gitlab-runner' : 'because its gitlab-runner lost a part of it';

@@ -4,12 +4,13 @@ import { type OutputPiece, PART_CHARACTERS, splitLine, withoutSectionMarks } fro
 
 type Stream = OutputPiece['stream'];
 
-/** Where a log with frames has been read up to. */
+/** The state of reading a log with frames, between two pieces of it. */
 export interface FramedReading {
   readonly format: 'framed';
   /** The beginning of an unfinished line, as Latin-1. */
   readonly rest: string;
   /** The bytes of each output so far. */
+  /** What the frames have shown of each stream. */
   readonly sizes: Readonly<Record<Stream, number>>;
   readonly streams: Readonly<Record<Stream, StreamReading>>;
   readonly command:
@@ -18,17 +19,17 @@ export interface FramedReading {
     | Extract<Frame, { kind: 'exit' }>;
   /** The last messages of the runner itself. They are not masked. */
   readonly messages: readonly string[];
-  /** The runner has dropped the rest of the log. */
+  /** Whether the runner has dropped the rest of the log. */
   readonly isOverLimit: boolean;
-  /** The runner said that it did not upload the files of the command. */
+  /** Whether the runner said that it did not upload the files of the command. */
   readonly lacksFiles: boolean;
 }
 
 type StreamReading =
-  /** `held` may be the beginning of the end mark. */
+  /** `next` is the number of the expected frame. The bytes in `held` may be the beginning of the end mark. */
   | { readonly state: 'open'; readonly next: number; readonly held: Buffer }
   | { readonly state: 'complete' }
-  /** A frame is missing. What follows is dropped: a part of a secret could not be masked. */
+  /** A frame is missing. The rest of the stream is dropped, because a part of a secret could not be masked. */
   | { readonly state: 'broken' };
 
 type Reading = { -readonly [Field in keyof FramedReading]: FramedReading[Field] };
@@ -46,17 +47,19 @@ export const FRAMED_BEGINNING: FramedReading = {
   lacksFiles: false,
 };
 
-/** Longer lines are ignored. */
+/** The length of the longest line that is read. Longer lines are ignored. */
 const LINE_CHARACTERS = 2000;
 const MESSAGES = 4;
 const ESCAPE = '\u001B';
 const COLOURS = new RegExp(`${ESCAPE}\\[[0-9;]*[mK]`, 'g');
 const OVER_LIMIT = /^Job's log exceeded limit of \d+ bytes/;
 const NO_UPLOAD = /^FATAL: |Uploading artifacts is (disabled|not supported)/;
-/** The runner says this between a failure and its summary. */
+/** Matches a message that the runner writes between a failure and its summary. */
 const CLEANING_UP = /^Cleaning up /;
 
-/** Takes the output of the command from a log. The same bytes always give the same output, however they are divided. */
+/**
+ * Extracts the command's output from a piece of a log. The same bytes give the same output, however they are divided.
+ */
 export function readFramedLog(
   before: FramedReading,
   bytes: Uint8Array,
@@ -74,7 +77,7 @@ export function readFramedLog(
     else {
       const { kind: stream } = frame;
       const offset = reading.sizes[stream];
-      const data = takeData(reading, frame);
+      const data = advanceStream(reading, frame);
       if (data.length === 0) continue;
       reading.sizes = { ...reading.sizes, [stream]: offset + data.length };
       const last = runs.at(-1);
@@ -85,8 +88,8 @@ export function readFramedLog(
   return { pieces: runs.map(({ parts, ...run }) => ({ ...run, data: Buffer.concat(parts) })), reading };
 }
 
-/** @returns the bytes that are known to be output */
-function takeData(reading: Reading, { kind, number, data }: Extract<Frame, { data: Buffer }>): Buffer {
+/** Advances a stream by one frame, and returns the bytes that are now known to be output. */
+function advanceStream(reading: Reading, { kind, number, data }: Extract<Frame, { data: Buffer }>): Buffer {
   const { command, streams } = reading;
   const stream = streams[kind];
   const advance = (next: StreamReading, output: Buffer): Buffer => {
@@ -113,7 +116,8 @@ function noteMessage(reading: Reading, written: string): void {
   const { command } = reading;
   if (OVER_LIMIT.test(text)) reading.isOverLimit = true;
   if (command.kind === 'exit' && command.hasFiles && NO_UPLOAD.test(text)) reading.lacksFiles = true;
-  // Any other line among the frames may be a part of one, in which secrets are not recognised.
+  // Among the frames only errors are kept. Any other line may be a part of a frame, in which secrets are not
+  // recognised.
   if (command.kind !== 'begin' || text.startsWith('ERROR: ')) {
     reading.messages = [...reading.messages, text].slice(-MESSAGES);
   }

@@ -1,10 +1,10 @@
 /**
- * The format in which the output of a command passes through the log of a gitlab-runner. The runner adds its
- * own messages to a log, merges the streams, holds back unfinished lines, and replaces invalid UTF-8 and whatever looks
- * like a token. It leaves short lines of base64 as they are.
+ * This file defines the format in which the output of a command passes through the log of a gitlab-runner. The runner
+ * adds its own messages to a log, merges the streams, holds back unfinished lines, and replaces invalid UTF-8 and
+ * whatever looks like a token. It leaves short lines of base64 as they are.
  */
 
-/** `plain`: the log of the runner is taken as the output of the job. */
+/** How a runner's log is read. With `plain`, the whole log is taken as the output of the job. */
 export type LogFormat = 'framed' | 'plain';
 
 export type Frame =
@@ -16,30 +16,36 @@ export type Frame =
   | { readonly kind: 'exit'; readonly code: number; readonly hasFiles: boolean };
 
 /**
- * What the runner does to stop a script. `group`: it sends SIGTERM to all processes at once. `each`: it signals one
- * process after another, and waits some seconds for each, as in containers.
+ * How the runner stops a script. With `group`, it sends SIGTERM to all processes at once. With `each`, as in
+ * containers, it signals one process after another, and waits some seconds for each.
  */
 export type Stopping = 'group' | 'each';
 
 const BEGIN = /^quorate:begin:([0-9a-f]{12});$/;
 const DATA = /^quorate:(stdout|stderr):(\d{1,15}):([A-Za-z0-9+/=]+);$/;
 const EXIT = /^quorate:exit:(\d{1,3}):(files|);$/;
-/** A frame then has less than 512 bytes, which every system writes to a pipe without mixing them with others. */
+/**
+ * The length of the data in a frame. A frame then has less than 512 bytes, which every system writes to a pipe without
+ * mixing them with others.
+ */
 const FRAME_CHARACTERS = 468;
 const READ_BYTES = 64 * 1024;
 /**
- * The mark has 13 bytes, so two of six copies begin at a multiple of three, where their base64 is known. At most one of
- * them is divided between frames.
+ * How often the end mark is written. The mark has 13 bytes, so two of six copies begin at a multiple of three, where
+ * their base64 is known. At most one of those two is divided between frames.
  */
 const MARK_COPIES = 6;
-/** Two streams with fewer frames, and the messages of the runner, fit into half of its default `output_limit`. */
+/**
+ * The number of frames from which a stream counts as long. Two streams with fewer frames, and the messages of the
+ * runner, fit into half of its default `output_limit`.
+ */
 const MANY_FRAMES = 1500;
-/** Processes may start others while they are killed. */
+/** How often the script looks for processes to kill, because they may start others while they are killed. */
 const KILL_ROUNDS = 10;
 
 const FRAMED_TOKEN_PREFIX = 'framed_';
 
-/** Null for a line that is not a frame. */
+/** Parses a line of a log, or returns null if it is not a frame. */
 export function readFrame(line: string): Frame | null {
   const [, stream, number, data] = DATA.exec(line) ?? [];
   if (data !== undefined) {
@@ -51,22 +57,27 @@ export function readFrame(line: string): Frame | null {
   return code === undefined ? null : { kind: 'exit', code: Number(code), hasFiles: files !== '' };
 }
 
-/** No text has the first byte, so text is never held back as the possible beginning of the mark. */
+/**
+ * Returns the mark that ends a stream. Its first byte occurs in no text, so text is never held back as its beginning.
+ */
 function endMarkOf(name: string): Buffer {
   return Buffer.from(`\xff${name}`, 'latin1');
 }
 
 /**
- * A script for a POSIX shell that runs a command, writes its output as frames, and ends with its exit code. Each stream
- * ends with a mark, because a process that the command leaves behind keeps the pipe open. The encoders outlive SIGTERM,
- * so that the command can still write while it stops. The processes of the command share their group with the runner's
- * shell, so those that it leaves behind are found by a variable in their environment. With `-F`, the `grep` of BusyBox
- * would see only the first variable.
- * @param command a subshell, to which redirections are appended. A second one around it would not outlive SIGTERM
- * @param before a failure ends the script
- * @param after runs also when the command was stopped; it sets `quorate_files=files` if there are files to upload.
- *   `$quorate_long` is not empty if the output was so long that the runner may drop the end of the log
- * @param name 12 hexadecimal digits that differ between jobs
+ * Returns a script for a POSIX shell that runs a command, writes its output as frames, and ends with its exit code.
+ *
+ * Each stream ends with a mark, because a process that the command leaves behind keeps the pipe open. The encoders
+ * outlive SIGTERM, so that the command can still write while it stops. The processes of the command share their group
+ * with the runner's shell, so those that it leaves behind are found by a variable in their environment. That search
+ * avoids `grep -F`, with which BusyBox would see only the first variable.
+ *
+ * @param command A subshell, to which redirections are appended. A second one around it would not outlive SIGTERM.
+ * @param before The lines that run before the command. Their failure ends the script.
+ * @param after The lines that run after the command, even if it was stopped. They set `quorate_files=files` if there
+ * are files to upload. `$quorate_long` is not empty if the output was so long that the runner may drop the end of the
+ * log.
+ * @param name Twelve hexadecimal digits that differ between jobs.
  */
 export function framedScript(
   { before, command, after }: Readonly<Record<'before' | 'command' | 'after', string>>,
@@ -123,12 +134,15 @@ exit "$quorate_code"
 )`;
 }
 
-/** The token with which a runner reports about a job. It includes the format of the log, for any node to read. */
+/**
+ * Returns the token with which a runner reports on a job. It includes the format of the log, so that any node can read
+ * it.
+ */
 export function reportToken(jobToken: string, format: LogFormat): string {
   return format === 'framed' ? FRAMED_TOKEN_PREFIX + jobToken : jobToken;
 }
 
-/** Any other text is returned unchanged. */
+/** Splits a token from `reportToken` into its parts. Any other text is returned unchanged, with the format `plain`. */
 export function splitReportToken(text: string): { readonly token: string; readonly format: LogFormat } {
   return text.startsWith(FRAMED_TOKEN_PREFIX)
     ? { token: text.slice(FRAMED_TOKEN_PREFIX.length), format: 'framed' }

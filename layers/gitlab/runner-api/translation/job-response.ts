@@ -17,6 +17,7 @@ import {
   type Variable,
 } from './script.ts';
 
+/** What the description of a job for a runner needs besides the job itself. */
 export interface JobSurroundings {
   /** The token of the attempt. */
   readonly token: string;
@@ -26,14 +27,14 @@ export interface JobSurroundings {
   readonly routePaths: Readonly<Record<string, string>> | null;
   readonly secrets: Readonly<Record<string, string>>;
   readonly format: LogFormat;
-  /** As the runner declares them. */
+  /** The features that the runner declares. */
   readonly features: Readonly<Record<string, unknown>>;
 }
 
 /** How long a runner may take for the image and the files of a job, in addition to the timeout of its command. */
 const TRANSFER_SECONDS = 600;
 const NO_COMMIT = '0'.repeat(40);
-/** Reasons that a runner may report. Others arrive as `unknown_failure`. */
+/** The failure reasons that a runner may report. Others arrive as `unknown_failure`. */
 const FAILURE_REASONS = [
   'unknown_failure',
   'script_failure',
@@ -43,7 +44,10 @@ const FAILURE_REASONS = [
   'job_canceled',
 ];
 
-/** Fields of the spec that a gitlab-runner does not support, with their error messages. */
+/**
+ * The fields of a spec that a gitlab-runner does not support, each with the test for whether a spec uses it in that
+ * way.
+ */
 const UNSUPPORTED: { readonly [Field in keyof JobSpec]?: (spec: JobSpec) => boolean } = {
   caches: ({ caches }) => caches !== undefined,
   limits: ({ limits }) => limits !== undefined,
@@ -54,10 +58,10 @@ const UNSUPPORTED: { readonly [Field in keyof JobSpec]?: (spec: JobSpec) => bool
 };
 
 const CHARACTER_SET = /\[[!^]?[^/][^\]/]{0,255}\]/gu;
-/** What the runner expands as a shell does, or reads otherwise than our patterns. */
+/** The characters that the runner expands as a shell does, or reads otherwise than our patterns do. */
 const SPECIAL_CHARACTERS = /[$`\\[\]{}]/g;
 
-/** Why a gitlab-runner cannot run the job; null: it can. */
+/** Returns why a gitlab-runner cannot run a job, or null if it can. */
 export function whyUnsupported(spec: JobSpec): string | null {
   const names = Object.entries(UNSUPPORTED).flatMap(([name, isUsed]) => (isUsed(spec) ? [name] : []));
   if (names.length > 0) return `gitlab-runner cannot run a job with this in its spec: ${names.join(', ')}`;
@@ -76,27 +80,27 @@ export function whyUnsupported(spec: JobSpec): string | null {
   return null;
 }
 
-/** The number by which GitLab's protocol names a job. */
+/** Returns the number by which GitLab's protocol names a job. */
 export function gitlabJobNumber({ sequence }: Pick<LiveJob, 'sequence'>): number {
   return sequence;
 }
 
-/** A job as a coordinator of GitLab describes it to a runner. */
+/** Describes a job to a runner, as a GitLab server would. */
 export function toJobResponse(job: LiveJob, surroundings: JobSurroundings): object {
   const { token, url, routePaths, secrets, format, features } = surroundings;
   const { spec, plan, id, current } = job;
   const number = gitlabJobNumber(job);
   const seconds = Math.ceil((plan.timeoutMs ?? LIMITS.timeoutMaxMs) / 1000);
-  // After its own timeout a runner uploads nothing. Those with this feature have a second one for the script.
+  // A runner uploads nothing after its own timeout. Runners with this feature have a second timeout for the script.
   const timeout = features['cancel_gracefully'] === true ? seconds + TRANSFER_SECONDS : seconds;
   const reportsWith = reportToken(token, format);
   const command = commandOf(spec, [
     ...Object.entries(spec.env ?? {}).map(([key, value]) => variable(key, value)),
-    // The runner would replace a secret also where a frame happens to contain it.
+    // With frames the runner must not mask secrets: it would also replace one where a frame happens to contain it.
     ...Object.entries(secrets).map(([key, value]) => variable(key, value, { masked: format === 'plain' })),
   ]);
   const set = [
-    // With times, the runner keeps the lines of different sources apart.
+    // With timestamps, the runner keeps the lines of different sources apart.
     ...(format === 'framed' ? [variable('FF_USE_TIMESTAMPS', 'true', { public: true })] : []),
     variable('FF_ENABLE_JOB_CLEANUP', 'true', { public: true }),
     variable('CI', 'true', { public: true }),
@@ -111,7 +115,7 @@ export function toJobResponse(job: LiveJob, surroundings: JobSurroundings): obje
     ...(spec.access === 'project' ? [variable('QUORATE_ACCESS', 'project', { public: true })] : []),
     ...Object.entries(routePaths ?? {}).map(([name, path]) => variable(name, url + path, { public: true })),
     variable('CI_JOB_TOKEN', token, { masked: true }),
-    // Without a repository, runners stop at any other value.
+    // Without a repository, runners fail with any other strategy.
     variable('GIT_STRATEGY', 'empty', { public: true }),
   ];
   const framing = { name: id.slice(-12), stopping: features['image'] === true ? 'each' : 'group' } as const;
@@ -153,7 +157,7 @@ export function toJobResponse(job: LiveJob, surroundings: JobSurroundings): obje
     artifacts: artifactsResponse(spec, format),
     cache: [],
     credentials: [],
-    // The job itself stands for those whose files it gets.
+    // The job names itself as its dependency, so that the runner downloads the inputs as that job's artifacts.
     dependencies:
       spec.inputs === undefined
         ? []
@@ -163,7 +167,10 @@ export function toJobResponse(job: LiveJob, surroundings: JobSurroundings): obje
   };
 }
 
-/** Also after a failure, as at other runners. What exactly is kept is decided when the files arrive. */
+/**
+ * Describes the files that the runner uploads. As with other runners, they are also uploaded after a failure. What
+ * exactly is kept is decided when the files arrive.
+ */
 function artifactsResponse({ outputs }: JobSpec, format: LogFormat): object | null {
   if (outputs === undefined && format === 'plain') return null;
   const paths = [...uploadedPaths(outputs ?? []), OUTPUTS_FOLDER, ...(format === 'framed' ? [FOLDERS_FILE] : [])];
@@ -192,14 +199,14 @@ function imageResponse(spec: JobSpec): object | null {
 }
 
 /**
- * Patterns with which a gitlab-runner uploads at least the files that `outputs` selects. They have only the wildcards
- * that mean the same to every version. The node chooses among the files that arrive.
+ * Returns patterns with which a gitlab-runner uploads at least the files that `outputs` selects. They have only the
+ * wildcards that mean the same to every version. The node chooses among the files that arrive.
  */
 function uploadedPaths(outputs: readonly string[]): readonly string[] {
   const paths = outputs.flatMap((written) => {
     const path = namesOfPath(written).join('/') || '.';
     const patterns = (expandBraces(path) ?? []).map((one) => one.replaceAll(CHARACTER_SET, '?'));
-    // A path that exists as it is written is no pattern.
+    // The path itself is included too, because a path that exists as it is written is no pattern.
     return [path, ...patterns].map((one) => one.replaceAll(SPECIAL_CHARACTERS, '?'));
   });
   return [...new Set(paths)].filter((path) => path !== '');

@@ -4,21 +4,21 @@ type Stream = 'stdout' | 'stderr';
 
 export interface OutputPiece {
   readonly stream: Stream;
-  /** In RFC 3339 format. */
+  /** The time at which the piece was written, in RFC 3339 format. */
   readonly at: string;
   readonly data: Uint8Array;
-  /** Its place in the output. */
+  /** The offset of the piece in its stream, in bytes. */
   readonly offset: number;
 }
 
-/** Where a log without frames has been read up to. */
+/** The state of reading a log without frames, between two pieces of it. */
 export interface LogReading {
   readonly format: 'plain';
-  /** The buffered rest of an unfinished line, as Latin-1. It is shorter than a part. */
+  /** The buffered rest of an unfinished line, as Latin-1. It is shorter than `PART_CHARACTERS`. */
   readonly rest: string;
-  /** The line to which `rest` belongs; null: its beginning has not been passed on either. */
+  /** The line to which `rest` belongs, or null if its beginning has not been passed on either. */
   readonly line: Line | null;
-  /** The output that ends with a line without its newline, because the next line may continue it. */
+  /** The stream whose last line has no newline yet, because the next line of the log may continue it. */
   readonly open: Stream | null;
   /** The bytes of each output so far. */
   readonly sizes: Readonly<Record<Stream, number>>;
@@ -28,10 +28,11 @@ export interface LogReading {
 interface Line {
   readonly stream: Stream;
   readonly at: string;
-  /** It began with its time, so the next one may continue it. */
+  /** Whether the line began with its time, in which case the next line may continue it. */
   readonly isTimed: boolean;
 }
 
+/** The state of reading before the first byte of a log. */
 export const BEGINNING: LogReading = {
   format: 'plain',
   rest: '',
@@ -40,12 +41,18 @@ export const BEGINNING: LogReading = {
   sizes: { stdout: 0, stderr: 0 },
 };
 
-/** Since version 19 each line begins with its time, the number of its stream, `O` or `E`, and `+` if it continues one. */
+/**
+ * Matches the prefix that each line has since version 19 of the runner: its time, the number of its stream, `O` or `E`,
+ * and `+` if it continues another line.
+ */
 const PREFIX = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3})\d*Z [0-9a-f]{2}([OE])([ +])/;
-/** They let GitLab's pages fold parts of a log. The lengths are limited because each place in a line is tried. */
 const ERASED = '\r\u001B[0K';
+/**
+ * Matches the marks that let GitLab's pages fold parts of a log. The lengths are limited, because a match is tried at
+ * each position of a line.
+ */
 const SECTION_MARKS = new RegExp(`section_(?:start|end):\\d{1,20}:[^\\r\\n]{0,500}?${RegExp.escape(ERASED)}`, 'g');
-/** A line that is longer is passed on in parts of this length, so that one without an end takes no memory. */
+/** A longer line is passed on in parts of this length, so that the memory for a line without an end is bounded. */
 export const PART_CHARACTERS = 64 * 1024;
 
 /** Separates what was written from the prefix that the runner may have added. `at` is in RFC 3339 format. */
@@ -61,8 +68,8 @@ export function withoutSectionMarks(text: string): string {
 }
 
 /**
- * Turns the whole log of a gitlab-runner of any version, with its own messages, into output. The same bytes always give the same
- * output, however they are divided.
+ * Turns a piece of the log of a gitlab-runner of any version into output, including the runner's own messages. The same
+ * bytes always give the same output, however they are divided.
  */
 export function readLog(
   reading: LogReading,
@@ -76,7 +83,7 @@ export function readLog(
   return output.finish(output.addFullParts(rest, now));
 }
 
-/** The end of the log: what has no newline yet. */
+/** Returns the output that is still held back at the end of a log, because it has no newline yet. */
 export function readLogEnd({ rest, ...reading }: LogReading, now: Timestamp) {
   const output = new Output({ rest: '', ...reading });
   if (rest !== '') output.addPart(rest, now, { isLast: true });
@@ -84,6 +91,7 @@ export function readLogEnd({ rest, ...reading }: LogReading, now: Timestamp) {
   return output.finish('');
 }
 
+/** Collects the pieces of output while a part of a log is read. */
 class Output {
   readonly #pieces: { stream: Stream; at: string; text: string; offset: number }[] = [];
   readonly #sizes: Record<Stream, number>;
@@ -96,7 +104,7 @@ class Output {
     this.#sizes = { ...sizes };
   }
 
-  /** Divides a line at fixed places. @returns the rest, which is shorter than a part */
+  /** Passes on the full parts of a long line, and returns the rest, which is shorter than a part. */
   addFullParts(line: string, now: Timestamp): string {
     let from = 0;
     for (; line.length - from >= PART_CHARACTERS; from += PART_CHARACTERS) {

@@ -1,25 +1,26 @@
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { framedScript, type Stopping } from './frames.ts';
 
+/** A variable in the form in which GitLab's protocol sends it to a runner. */
 export interface Variable {
   readonly key: string;
   readonly value: string;
   readonly public: boolean;
   readonly masked: boolean;
-  /** The variable holds the path of a file with the value. */
+  /** Whether the variable holds the path of a file with the value. */
   readonly file: boolean;
-  /** The value is not expanded. */
+  /** Whether the runner leaves references in the value unexpanded. */
   readonly raw: boolean;
 }
 
 type Spec = Pick<JobSpec, 'command' | 'workdir' | 'stdin' | 'inputs' | 'outputs'>;
 
-/** What shells accept as the name of a variable. */
+/** Matches what shells accept as the name of a variable. */
 const SHELL_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
-/** The runner's own scripts depend on these, or bash refuses to set them. */
-const OF_THE_SHELL = new Set(['PATH', 'IFS', 'PWD', 'UID', 'EUID', 'PPID', 'SHELLOPTS', 'BASHOPTS']);
-/** The runner or its helper for artifacts would take these as settings. */
-const OF_THE_RUNNER = [
+/** The variables on which the runner's own scripts depend, or which bash refuses to set. */
+const SHELL_VARIABLES = new Set(['PATH', 'IFS', 'PWD', 'UID', 'EUID', 'PPID', 'SHELLOPTS', 'BASHOPTS']);
+/** The variables that the runner or its helper for artifacts would take as settings. */
+const RUNNER_VARIABLES = [
   /^(CI|GIT|GITLAB|FF|RUNNER|ARTIFACTS?|CACHE|FASTZIP)_/,
   /^(GET_SOURCES|RESTORE_CACHE|EXECUTOR_JOB_SECTION)_ATTEMPTS$/,
   /^(TRANSFER_METER_FREQUENCY|DEBUG|LOG_LEVEL|LOG_FORMAT|SSL_CERT_FILE|SSL_CERT_DIR)$/,
@@ -29,9 +30,13 @@ const SAFE = /^[\w@%+=:,./-]+$/;
 const STDIN = 'QUORATE_STDIN';
 /** The name of QUORATE_OUTPUTS in the work folder, which is all that a runner uploads from. */
 export const OUTPUTS_FOLDER = '.quorate-outputs';
-/** Uploaded with the outputs: the absolute paths that the work folder and QUORATE_OUTPUTS had, one in each line. */
+/**
+ * A file that is uploaded with the outputs. Its lines are the absolute paths of the work folder and QUORATE_OUTPUTS.
+ */
 export const FOLDERS_FILE = '.quorate-folders';
-/** Sent with the inputs. A runner that cannot download them only prints a warning. */
+/**
+ * A file that is sent with the inputs to prove their arrival. A runner that cannot download them only prints a warning.
+ */
 export const INPUTS_FILE = '.quorate-inputs';
 
 export function variable(key: string, value: string, some: Partial<Variable> = {}): Variable {
@@ -39,21 +44,22 @@ export function variable(key: string, value: string, some: Partial<Variable> = {
 }
 
 /**
- * The command of a job as a line for the runner's shell, with the variables that it needs. The shell has no variables
- * with names such as `discovery.type`: `env` sets those, from variables with names that it has. Variables that would
- * change what the runner does are renamed too, and get their names back only for the command.
- * @param variables those that the job asks for
+ * Returns the command of a job as a line for the runner's shell, with the variables that it needs. A shell cannot have
+ * variables with names such as `discovery.type`, so `env` sets those from variables with valid names. Variables that
+ * would change what the runner does are renamed too, and get their names back only for the command.
+ * @param variables The variables that the job asks for.
  */
 export function commandOf(
   { command, stdin = '', workdir }: Spec,
   variables: readonly Variable[],
 ): { readonly line: string; readonly variables: readonly Variable[] } {
-  const isExported = ({ key }: Variable): boolean => !needsEnv(key) && !OF_THE_RUNNER.some((names) => names.test(key));
+  const isExported = ({ key }: Variable): boolean =>
+    !needsEnv(key) && !RUNNER_VARIABLES.some((names) => names.test(key));
   const others = variables.filter((one) => !isExported(one));
   const renamed = others.map((one, at) => ({ ...one, key: `QUORATE_VARIABLE_${at + 1}` }));
   const assignments = others.map(({ key }, at) => ({ key, text: `${quote(`${key}=`)}"$QUORATE_VARIABLE_${at + 1}"` }));
   const settings = assignments.filter(({ key }) => needsEnv(key)).map(({ text }) => text);
-  // Unlike `env`, this does not show secrets in the arguments of a process.
+  // Unlike `env`, `export` does not show secrets in the arguments of a process.
   const exports = assignments.filter(({ key }) => !needsEnv(key)).map(({ text }) => `export ${text}; `);
   const program = [...(settings.length === 0 ? [] : ['env', ...settings]), ...command.map(quote)].join(' ');
   const folder = workdir === undefined ? null : quote(`./${workdir}`);
@@ -68,7 +74,7 @@ export function commandOf(
   };
 }
 
-/** Whether the script could start the program: `exec` and `env` take some names as their own arguments. */
+/** Returns whether the script could start the program. `exec` and `env` take some names as their own arguments. */
 export function canStart({
   command: [program],
   env = {},
@@ -79,16 +85,18 @@ export function canStart({
 }
 
 function needsEnv(name: string): boolean {
-  return !SHELL_NAME.test(name) || OF_THE_SHELL.has(name);
+  return !SHELL_NAME.test(name) || SHELL_VARIABLES.has(name);
 }
 
-/** The script for a log in the format `plain`. */
+/** Returns the script for a log in the format `plain`. */
 export function plainLines({ outputs }: Spec, command: string): readonly string[] {
   if (outputs === undefined) return [command];
   return [`mkdir -p ${OUTPUTS_FOLDER}`, `export QUORATE_OUTPUTS="$PWD/${OUTPUTS_FOLDER}"`, command];
 }
 
-/** The script for a log in the format `framed`. While the command runs, the work folder has only its own files. */
+/**
+ * Returns the script for a log in the format `framed`. While the command runs, the work folder has only its own files.
+ */
 export function framedLines(
   { inputs, outputs }: Spec,
   command: string,
@@ -116,7 +124,7 @@ export function framedLines(
   return [framedScript({ before: before.join('\n'), command, after: after.join('\n') }, options)];
 }
 
-/** One word for a POSIX shell. */
+/** Quotes a text as one word for a POSIX shell. */
 function quote(text: string): string {
   return SAFE.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
