@@ -6,7 +6,7 @@ import { layerServices } from './server/layer.ts';
 
 /** The entry file of the blob thread. The gRPC services run there, next to the bytes that they serve. */
 runBlobThread(async (dependencies, port, options) => {
-  // Loaded later, so that the blob store opens without waiting for gRPC.
+  // gRPC is imported on demand, so that the blob store can open without waiting for it.
   const { startGrpcEdge } = await import('./server/grpc/start-edge.ts');
   const edge = await startGrpcEdge(
     { ...dependencies, layerServices: (context, callsOf) => layerServices(LAYERS, context, callsOf) },

@@ -16,15 +16,17 @@ const OWN_FILE = /\/quorate(-\d+)?\/[0-9a-f]{16}\/lib\/program\/[\w-]+\.js$/;
 
 function start(): void {
   const build = getAsset(BUILD, 'utf8');
-  // The program starts further processes as `node [flags] FILE …`, and this executable is its Node. The file may be of
-  // an earlier build, whose node still runs.
-  const at = process.argv.findIndex((word) => OWN_FILE.test(word));
-  const file = process.argv[at] ?? join(unpack(build), PROGRAM, 'main.js');
-  process.argv.splice(1, Math.max(at, 1), file);
+  // The program starts further processes as `node [flags] FILE …`, and this executable serves as their Node.js. The
+  // file may belong to an earlier build, whose node is still running.
+  const fileIndex = process.argv.findIndex((word) => OWN_FILE.test(word));
+  const file = process.argv[fileIndex] ?? join(unpack(build), PROGRAM, 'main.js');
+  process.argv.splice(1, Math.max(fileIndex, 1), file);
   createRequire(file)('../import.cjs');
 }
 
-/** @returns the folder, in the user's cache or, where that cannot be written, among the temporary files */
+/**
+ * Unpacks the program, and returns its folder. That is in the user's cache or, if that fails, in the temporary folder.
+ */
 function unpack(build: string): string {
   const cache = process.env['XDG_CACHE_HOME'] ?? join(process.env['HOME'] ?? tmpdir(), '.cache');
   try {
@@ -48,14 +50,14 @@ function unpackInto(folder: string): string {
   try {
     renameSync(work, folder);
   } catch (error) {
-    // Another process was faster.
+    // Another process may have unpacked the same build first.
     rmSync(work, { recursive: true, force: true });
     if (lstatSync(folder, { throwIfNoEntry: false }) === undefined) throw error;
   }
   return folder;
 }
 
-/** Another user of this machine must not be able to put code there. */
+/** Throws if another user of this machine could put code into the folder. */
 function expectOwn(folder: string): void {
   const { uid, mode } = lstatSync(folder);
   if (uid !== OWN_ID || (mode & 0o022) !== 0) throw new Error(`${folder} can be changed by other users`);

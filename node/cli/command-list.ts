@@ -141,7 +141,10 @@ const MORE_COMMANDS: Sections<MoreSection> = {
   ],
 };
 
-/** Scripts use these forms, so none is ever removed. The alias of a noun comes after those of its verbs. */
+/**
+ * Maps other spellings to their commands. Scripts use these spellings, so none is ever removed. The alias of a noun
+ * must come after the aliases of its verbs.
+ */
 const ALIASES: Readonly<Record<string, string>> = {
   jobs: 'job list',
   cancel: 'job cancel',
@@ -163,7 +166,7 @@ const ALIASES: Readonly<Record<string, string>> = {
   'token delete': 'token revoke',
 };
 
-/** The sections of the help, with the commands of the layers in their places. */
+/** Returns the sections of the help, with the commands of the layers inserted. */
 export function listSections(layers: readonly CommandLayer[]): {
   readonly main: Sections;
   readonly more: Sections;
@@ -172,7 +175,7 @@ export function listSections(layers: readonly CommandLayer[]): {
   return { main: addToSections(MAIN_COMMANDS, added), more: addToSections(MORE_COMMANDS, added) };
 }
 
-/** All commands in all their forms. An action is imported only when its command runs. */
+/** Returns all commands with their aliases. The module of an action is imported only when its command runs. */
 export function listCommands(layers: readonly CommandLayer[]): readonly LazyCommand[] {
   const { main, more } = listSections(layers);
   const unlisted = layerCommands(layers).filter(({ section }) => section === null);
@@ -196,6 +199,6 @@ function addToSections(sections: Sections, added: readonly LayerCommand[]): Sect
 }
 
 function insertCommand(commands: readonly LazyCommand[], { command, before }: LayerCommand): readonly LazyCommand[] {
-  const at = commands.findIndex(({ declaration }) => declaration.name === before);
-  return commands.toSpliced(at === -1 ? commands.length : at, 0, command);
+  const index = commands.findIndex(({ declaration }) => declaration.name === before);
+  return commands.toSpliced(index === -1 ? commands.length : index, 0, command);
 }

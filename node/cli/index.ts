@@ -1,4 +1,4 @@
-// What the actions of the commands of layers use.
+// This file exports what the commands of layers need to implement their actions.
 export { connect, nodeAddresses } from './flags/connect.ts';
 export { omitUndefined, readDurationFlag } from './flags/flag-values.ts';
 export { readValue } from './flags/read-value.ts';

@@ -7,7 +7,7 @@ export type MoreSection = 'Jobs' | 'Work' | 'Data' | 'Machines' | 'Access' | 'Re
 
 export interface LayerCommand {
   readonly command: LazyCommand;
-  /** Where `quorate --help` lists the command; null for an older form that it omits. */
+  /** The section in which `quorate --help` lists the command, or null for an older form that the help omits. */
   readonly section: MainSection | MoreSection | null;
   /** The name of the command that follows in the section. By default, the command is added at the end. */
   readonly before?: string;
@@ -16,6 +16,8 @@ export interface LayerCommand {
 /** What a layer adds to the command line. Every start loads the declarations, but only the action that runs. */
 export interface CommandLayer {
   readonly commands?: readonly LayerCommand[];
-  /** Other forms of the commands, as in `'pipeline status': 'pipeline show'`. Scripts use them, so none is ever removed. */
+  /**
+   * Other forms of the commands, as in `'pipeline status': 'pipeline show'`. Scripts use them, so none is ever removed.
+   */
   readonly aliases?: Readonly<Record<string, string>>;
 }

@@ -2,7 +2,7 @@ import { listSections } from './command-list.ts';
 import type { LeafDeclaration } from './flags/define-command.ts';
 import type { CommandLayer } from './layer.ts';
 
-/** The text of `quorate --help`. */
+/** Returns the text of `quorate --help`. */
 export function mainHelp(layers: readonly CommandLayer[]): string {
   const sections = listSections(layers);
   const main = Object.entries(sections.main).map(([heading, commands]) =>

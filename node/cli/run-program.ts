@@ -30,7 +30,7 @@ export async function runProgram(program: Program<Layer>, args: readonly string[
   process.exit(code);
 }
 
-/** Reports an error of the command to standard error. @returns the exit code */
+/** Runs the command that the arguments name, reports any error to standard error, and returns the exit code. */
 export async function runCommand(context: CommandContext<Layer>, args: readonly string[]): Promise<number> {
   let code: number = EXIT.done;
   const onEnd = (ended: number): void => {
@@ -66,13 +66,19 @@ export async function runCommand(context: CommandContext<Layer>, args: readonly 
   }
 }
 
-/** Adding all flags to the parser takes long, so it gets only the command that comes first, if one does. */
+/**
+ * Returns the commands that the parser needs. Adding all flags takes long, so it gets only the named command. It gets
+ * all commands if none is named, or for completion.
+ */
 function commandsFor(commands: readonly LazyCommand[], name: string | undefined): readonly LazyCommand[] {
   if (name === undefined || name === COMPLETION.name) return commands;
   return commands.filter(({ declaration }) => declaration.name === name);
 }
 
-/** A script may give its backup any name. At a terminal, `backup lst` is more likely a typo. */
+/**
+ * Throws a usage error for an unknown command, unless the word may be an operand. A script may give its backup any
+ * name, but at a terminal `backup lst` is more likely a typo.
+ */
 async function refuseUnlessOperand(
   { stdout }: CommandContext,
   declarations: readonly Declaration[],
@@ -114,18 +120,23 @@ export function buildProgram(
     throw new CommanderError(0, VERSION_REQUESTED, 'the version was requested');
   });
   for (const command of listed) addCommand({ program, context, onEnd }, command);
-  // Commands that were added later would inherit this.
+  // The main help is configured last, because commands that are added afterwards would inherit it.
   program.configureHelp({ formatHelp: () => mainHelp(layers) });
   showHelpAfterErrors(program, 'quorate');
   return program;
 }
 
-/** The parser cannot wait. A failure is found when the stream is flushed. */
+/** Writes without waiting, because the parser is synchronous. */
 function writeHelp(output: Output, text: string): void {
+  // The stream keeps its failure, and throws it again at the next write or flush.
   output.write(text).catch(() => undefined);
 }
 
-/** @param text from the parser, such as `error: unknown option '--frob'`, with an optional suggestion on the next line */
+/**
+ * Rewrites an error of the parser in the style of the program's other errors.
+ * @param text the parser's message, such as `error: unknown option '--frob'`, with an optional suggestion on the next
+ * line
+ */
 function describeUsageError(text: string): string {
   return text.replace(/^error: ([^\n]*)(?:\n\(Did you mean ([^)]*)\?\))?/, (_, what: string, meant?: string) => {
     return `quorate: ${what}${meant === undefined ? '' : `; did you mean ${meant}?`} (usage)`;
@@ -137,20 +148,20 @@ function showHelpAfterErrors(command: Command, path: string): void {
   for (const child of command.commands) showHelpAfterErrors(child, `${path} ${child.name()}`);
 }
 
-/** Used before the arguments are parsed. The arguments after `--` belong to the command of the job. */
+/** Returns whether the unparsed arguments contain `--json`. Arguments after `--` belong to the job's command. */
 function asksForJson(args: readonly string[]): boolean {
   const end = args.indexOf('--');
   return (end === -1 ? args : args.slice(0, end)).includes('--json');
 }
 
-/** The parser's own text about errors is not JSON. */
+/** Suppresses the parser's own error messages, which are not JSON. */
 function silence(program: Command): void {
   for (const command of [program, ...program.commands, ...program.commands.flatMap(({ commands }) => commands)]) {
     command.configureOutput({ writeErr: () => undefined });
   }
 }
 
-/** The full name of the command that the arguments select, such as `quorate queue set`. */
+/** Returns the full name of the command that the arguments select, such as `quorate queue set`. */
 function pathOf(program: Command, args: readonly string[]): string {
   let named: Command = program;
   const path = ['quorate'];

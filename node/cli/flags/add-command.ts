@@ -5,9 +5,10 @@ import type { LazyCommand, LeafDeclaration, LoadedAction, Values } from './defin
 import { type Flag, type Flags, toFlag } from './define-flags.ts';
 import { CONNECTION_FLAGS } from './options.ts';
 
-/** A larger number without a unit was probably computed by a script. */
+/** The smallest size without a unit that causes no warning. A script has probably computed so large a number. */
 const PLAUSIBLE_BYTES_MIN = 1024 * 1024;
 
+/** The parser to which commands are added, and the context in which they run. */
 export interface Host {
   readonly program: Command;
   readonly context: CommandContext;
@@ -72,7 +73,7 @@ function addLeaf(
   });
 }
 
-/** A choice such as `timedOut` is also accepted as it is shown: `timed out`. */
+/** Restricts the option to the choices. A choice such as `timedOut` is also accepted as it is shown: `timed out`. */
 function addChoices(option: Option, choices: readonly string[]): void {
   const check = option.choices(choices).parseArg;
   option.argParser((text, previous: unknown) => {
@@ -95,7 +96,10 @@ function toOption(syntax: string, flag: Flag): Option {
   return option;
 }
 
-/** `--memory 512` is valid and means bytes, but the user almost certainly meant another unit. */
+/**
+ * Returns warnings about small sizes without a unit. `--memory 512` is valid and means bytes, but the user almost
+ * certainly meant another unit.
+ */
 function sizeWarnings(command: Command): readonly string[] {
   return command.options.flatMap((option) => {
     const value = String(command.getOptionValue(option.attributeName()));
@@ -107,17 +111,20 @@ function sizeWarnings(command: Command): readonly string[] {
 
 function operandsOf({ registeredArguments, processedArgs }: Command): Values {
   return Object.fromEntries(
-    registeredArguments.map((operand, at) => [operand.name().toLowerCase(), processedArgs[at]]),
+    registeredArguments.map((operand, index) => [operand.name().toLowerCase(), processedArgs[index]]),
   );
 }
 
-/** Omits the `true` that commander implies for an absent `--no-` flag, which would override a configuration file. */
+/**
+ * Returns the options of the command. It omits the `true` that commander implies for an absent `--no-` flag, because
+ * that would override a configuration file.
+ */
 function optionsOf(command: Command): Values {
   const isImplied = (name: string, value: unknown) => value === true && command.getOptionValueSource(name) !== 'cli';
   return Object.fromEntries(Object.entries(command.opts()).filter(([name, value]) => !isImplied(name, value)));
 }
 
-/** Prints the result or the error, and returns the exit code. */
+/** Runs the action, prints its result or its error, and returns the exit code. */
 async function runAction(
   context: ActionContext,
   { name, advice }: Omit<LoadedAction, 'action'>,

@@ -9,7 +9,7 @@ import { findLogin } from './logins.ts';
 import type { ConnectionOptions } from './options.ts';
 import { UsageError } from '../../client/usage-error.ts';
 
-/** The addresses of nodes that a command uses. */
+/** Returns the addresses of the nodes to contact: those of `--url`, or else those from the environment. */
 export function nodeAddresses(
   { env }: Pick<CommandContext, 'env'>,
   { url = [] }: ConnectionOptions,
@@ -18,7 +18,10 @@ export function nodeAddresses(
   return given.length === 0 ? findCluster({ process: { env } }).urls : given;
 }
 
-/** @throws UsageError if an address or the token is malformed */
+/**
+ * Returns a client for the cluster that the flags or the environment name. It sends no request yet.
+ * @throws UsageError if an address or the token is malformed
+ */
 export function connect(
   { env, stderr }: CommandContext,
   options: ConnectionOptions,
@@ -26,7 +29,8 @@ export function connect(
 ): QuorateClient {
   const urls = nodeAddresses({ env }, options);
   const onWarning = (message: string): void => {
-    // With --json, standard error contains nothing but an error in JSON. A failure is found when the stream is flushed.
+    // With --json, standard error contains nothing but an error in JSON. A failure of the stream is reported when it is
+    // flushed.
     if (options.json !== true) stderr.line(`quorate: warning: ${message}`).catch(() => undefined);
   };
   try {
@@ -50,7 +54,7 @@ export function connect(
   }
 }
 
-/** Jobs that the command submits continue the trace of its caller. */
+/** Adds the caller's `traceparent` to every request, so that the submitted jobs continue the caller's trace. */
 function inTrace(fetch: Fetch, variable: string | undefined): Fetch {
   const context = parseTraceparent(variable);
   if (context === null) return fetch;

@@ -7,32 +7,33 @@ import type { ConnectionOptions } from './options.ts';
 /** The syntax and the help of a command that has an action. */
 export interface LeafDeclaration {
   readonly description: string;
-  /** Replaces the description in the list of commands. */
+  /** The text that replaces the description in the list of commands. */
   readonly summary?: string;
-  /** Replaces the generated usage line. */
+  /** The text that replaces the generated usage line. */
   readonly usage?: string;
-  /** In order, by their syntax: `<REQUIRED>`, `[OPTIONAL]`, `<REPEATED...>`. */
+  /** The operands in their order, keyed by their syntax: `<REQUIRED>`, `[OPTIONAL]` or `<REPEATED...>`. */
   readonly operands?: Readonly<Record<`<${string}>` | `[${string}]`, string | Pick<Flag, 'help' | 'choices'>>>;
   readonly flags?: Flags;
-  /** Omits --url, --token and --json, which every other command accepts. */
+  /** If false, the command lacks --url, --token and --json, which every other command accepts. */
   readonly connectionFlags?: false;
-  /** Flags after the first operand are operands too, because they belong to another program. */
+  /** If set, flags after the first operand are operands too, because they belong to another program. */
   readonly passThrough?: true;
-  /** With `passThrough`: whether operands that were typed without `--` ask for the help of this command. */
+  /** With `passThrough`, decides whether operands that were typed without `--` ask for the help of this command. */
   readonly asksForHelp?: (operands: readonly string[]) => boolean;
-  /** This subcommand runs if none is named. */
+  /** Whether this subcommand runs if none is named. */
   readonly isDefault?: boolean;
-  /** The command to use instead. Help and completion omit this one. */
+  /** The command for which this one is an alias. Help and completion omit aliases. */
   readonly aliasOf?: string;
-  /** Ends the help. It starts with a newline. */
+  /** The text at the end of the help, starting with a newline. */
   readonly epilog?: string;
 }
 
+/** The syntax and the help of a command that only groups subcommands. */
 export interface ParentDeclaration {
   readonly description: string;
   readonly subcommands: Readonly<Record<string, LeafDeclaration>>;
   readonly aliasOf?: string;
-  /** Ends the help. It starts with a newline. */
+  /** The text at the end of the help, starting with a newline. */
   readonly epilog?: string;
 }
 
@@ -66,28 +67,36 @@ export type OperandsOf<D> = D extends { readonly operands: infer O }
   ? { readonly [Syntax in keyof O as OperandName<Syntax>]: OperandValue<Syntax, SingleValue<O[Syntax]>> }
   : unknown;
 
+/** The parsed flags of a command, including the connection flags unless it omits them. */
 export type OptionsOf<D> = (D extends { readonly flags: infer F } ? FlagValues<F> : unknown) &
   (D extends { readonly connectionFlags: false } ? unknown : ConnectionOptions);
 
-/** An entry of the list of commands. */
+/** A declared command whose action is loaded on demand. */
 export interface LazyCommand {
   readonly declaration: Declaration;
-  /** @param verb names the subcommand, if it has any */
+  /**
+   * Imports the action.
+   * @param verb the name of the subcommand, if the command has subcommands
+   */
   readonly load: (verb?: string) => Promise<LoadedAction>;
 }
 
 export interface LoadedAction {
   readonly action: LeafAction<Values, Values>;
-  /** The name of its declaration, whichever form was typed. It selects the general advice after an error. */
+  /**
+   * The name in the command's declaration, even if an alias was typed. It selects the general advice after an error.
+   */
   readonly name: string;
   readonly advice: Advice;
 }
 
+/** Parsed operands or options by name, without the types of a particular command. */
 export type Values = Readonly<Record<string, unknown>>;
 
 /**
+ * Combines a declaration with the module that implements it.
  * @param load imports the module that exports the action under the command's name, in camel case
- * @param advice for errors after which the general advice would mislead
+ * @param advice the advice for errors after which the general advice would mislead
  */
 export function withAction<D extends Declaration>(
   declaration: D,
@@ -105,7 +114,7 @@ export function withAction<D extends Declaration>(
   };
 }
 
-/** Makes a noun of commands that are declared and loaded separately. */
+/** Groups commands that are declared and loaded separately as the subcommands of one noun, such as `job`. */
 export function withVerbs(
   name: string,
   description: string,

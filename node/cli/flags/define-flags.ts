@@ -1,21 +1,27 @@
 /** A flag with more than a help text. Without `parse` or `choices`, its value is a string. */
 export interface Flag {
   readonly help: string;
-  /** Converts the value. `previous` is its result for an earlier use of the flag. @throws InvalidArgumentError */
+  /**
+   * Converts the value. `previous` is the result for an earlier use of the same flag.
+   * @throws InvalidArgumentError
+   */
   readonly parse?: (text: string, previous: never) => unknown;
   readonly choices?: readonly string[];
-  /** Collects the values of all its uses in an array. The help mentions this. */
+  /** If set, the values of all uses of the flag are collected in an array, and the help says so. */
   readonly repeatable?: true;
   readonly required?: true;
-  /** The help shows it. A default that only the node knows belongs in `help`. */
+  /** The default value, which the help shows. A default that only the node knows belongs in `help`. */
   readonly default?: string | number;
-  /** The options that cannot be combined with it, in camel case. */
+  /** The options that cannot be combined with this flag, in camel case. */
   readonly conflicts?: readonly string[];
-  /** The heading under which the help lists it. */
+  /** The heading under which the help lists this flag. */
   readonly group?: string;
 }
 
-/** Flags in the order of the help, by their syntax: `--all`, `--no-cache`, `-o, --output <FILE>`, `--kind <KIND...>`. */
+/**
+ * Flags in the order of the help, keyed by their syntax: `--all`, `--no-cache`, `-o, --output <FILE>` or `--kind
+ * <KIND...>`.
+ */
 export type Flags = Readonly<Record<`-${string}`, string | Flag>>;
 
 /** Declares flags that several commands share. */

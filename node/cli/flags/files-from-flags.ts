@@ -50,19 +50,22 @@ export function withFiles(spec: Partial<JobSpec>, { dependsOn = [], ...files }: 
   return { ...spec, ...files, ...(all.length === 0 ? {} : { dependsOn: all }) };
 }
 
-/** `KEY:PATH`. The key may contain colons, too. @throws UsageError */
+/**
+ * Parses `KEY:PATH`, in which the key may contain colons too.
+ * @throws UsageError
+ */
 function cacheOf(text: string): { key: string; path: string } {
-  const at = text.lastIndexOf(':');
-  const key = text.slice(0, Math.max(at, 0));
-  const path = text.slice(at + 1);
+  const colon = text.lastIndexOf(':');
+  const key = text.slice(0, Math.max(colon, 0));
+  const path = text.slice(colon + 1);
   if (key === '' || path === '')
     throw new UsageError(`--cache must be KEY:PATH, such as deps:node_modules, not ${text}`);
   return { key, path };
 }
 
-/** `ID` or `ID:PATH`. */
+/** Parses `ID` or `ID:PATH`, and resolves the id of the job. */
 async function outputSourceOf(client: QuorateClient, text: string): Promise<{ job: JobId; at?: string }> {
-  const at = text.indexOf(':');
-  const job = (await resolveJobId(client, at === -1 ? text : text.slice(0, at))) as JobId;
-  return at === -1 ? { job } : { job, at: text.slice(at + 1) };
+  const colon = text.indexOf(':');
+  const job = (await resolveJobId(client, colon === -1 ? text : text.slice(0, colon))) as JobId;
+  return colon === -1 ? { job } : { job, at: text.slice(colon + 1) };
 }

@@ -2,7 +2,10 @@ import { normalizeTime } from '../../../src/base/normalize-time.ts';
 import { parseDuration } from '../../../src/base/units.ts';
 import { UsageError } from '../../client/usage-error.ts';
 
-/** In milliseconds. @throws UsageError */
+/**
+ * Parses the value of a flag as a duration, and returns milliseconds.
+ * @throws UsageError
+ */
 export function readDurationFlag(flag: string, text: string): number {
   try {
     return parseDuration(text);
@@ -18,7 +21,10 @@ export function omitUndefined<Fields extends object>(fields: Fields): Defined<Fi
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Defined<Fields>;
 }
 
-/** A time, or a duration before now. @throws UsageError */
+/**
+ * Parses a time, or a duration before `now`, and returns the time in RFC 3339.
+ * @throws UsageError
+ */
 export function readTimeFlag(flag: string, text: string | undefined, now: number): string | undefined {
   if (text === undefined) return undefined;
   const at = /^\d{4}-/.test(text) ? Date.parse(normalizeTime(text)) : now - readDurationFlag(flag, text);

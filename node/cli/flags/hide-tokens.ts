@@ -1,26 +1,33 @@
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
 
-/** The value of `--token`, and a join token, which also contains the key of the cluster. */
+/** Matches the value of `--token`, and the join token of `--join`, which contains the cluster key. */
 const TOKENS = /(?<=\0--token[\0=])[^\0]{2,}|(?<=\0--join[\0=]qj1_)[^\0]+/g;
-/** The places of `arg_start` and `env_start` in /proc/PID/stat (proc(5)), counted from the field after the name of the program. */
+/**
+ * The positions of `arg_start` and `env_start` in /proc/PID/stat (see proc(5)), counted from the field after the
+ * program's name.
+ */
 const ADDRESS_FIELDS = { cmdline: 45, environ: 47 } as const;
 
 /**
- * Overwrites tokens in the arguments of this process as `ps` shows them, to every user and job of the machine.
- * `process.argv` is a copy. Unlike `process.title`, this leaves the other arguments as scripts expect them. Linux only.
+ * Overwrites the tokens in the arguments of this process, which `ps` shows to every user and job on the machine.
+ * `process.argv` is a copy and keeps them. Unlike setting `process.title`, this leaves the other arguments as scripts
+ * expect them. It works only on Linux.
  */
 export function hideTokens(args: readonly string[]): void {
   if (!args.some((arg) => arg.startsWith('--token') || arg.startsWith('--join'))) return;
   overwrite('cmdline', TOKENS);
 }
 
-/** Removes a variable, also from what other processes of the same user can read about this one. */
+/** Removes a variable from the environment, including the copy in /proc that the user's other processes can read. */
 export function hideVariable(name: string): void {
   overwrite('environ', new RegExp(`(?<=(?:^|\\0)${name}=)[^\\0]+`, 'g'));
   Reflect.deleteProperty(process.env, name);
 }
 
-/** Those of OpenTelemetry that may contain credentials. Jobs and the programs that start machines must not get them. */
+/**
+ * Hides the variables of OpenTelemetry that may contain credentials. Jobs, and the programs that start machines, must
+ * not receive them.
+ */
 export function hideCollectorVariables(): void {
   const names = Object.keys(process.env).filter((name) =>
     /^OTEL_EXPORTER_OTLP_([A-Z]+_)?(HEADERS|ENDPOINT)$/.test(name),
@@ -42,6 +49,6 @@ function overwrite(file: keyof typeof ADDRESS_FIELDS, pattern: RegExp): void {
       closeSync(memory);
     }
   } catch {
-    // The command works all the same, and its help recommends files and variables.
+    // The command works even if the secret stays visible, and its help recommends safer ways to pass one.
   }
 }

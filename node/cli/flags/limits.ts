@@ -4,8 +4,7 @@ import { expandSizeUnit } from '../../../src/base/units.ts';
 import type { QueueLimitsRequest } from '../../../src/client/resources/scheduling-clients.ts';
 import { omitUndefined } from './flag-values.ts';
 
-/** The limits of queues and projects, as flags and as text. */
-
+/** Converts the flags that limit the running jobs of a queue or project. Returns undefined if none is given. */
 export function limitsOf(
   running: number | 'none' | undefined,
   cpu: number | 'none' | undefined,
@@ -15,7 +14,7 @@ export function limitsOf(
   return Object.keys(limits).length === 0 ? undefined : limits;
 }
 
-/** In a request, null removes a limit. */
+/** Converts `none` to null, which removes a limit in a request. */
 export function limitOf<Value>(value: Value | 'none'): Value | null {
   return value === 'none' ? null : value;
 }

@@ -13,13 +13,19 @@ export interface Login {
 
 type Environment = CommandContext['env'];
 
-/** The token for these addresses; null if there is none, or it has expired. @throws TypeError when one is not a URL */
+/**
+ * Returns the stored token that covers all these addresses, or null if there is none or it has expired.
+ * @throws TypeError if an address is not a URL
+ */
 export function findLogin(env: Environment, urls: readonly string[]): string | null {
   const wanted = urls.map(baseUrl);
   return readLogins(env).find((login) => wanted.every((url) => login.urls.includes(url)))?.token ?? null;
 }
 
-/** Replaces the token for these addresses. @returns the file that stores it; null if there is no home folder */
+/**
+ * Stores a login, and removes the earlier logins for any of its addresses.
+ * @returns the file that stores the login, or null if there is no home folder
+ */
 export async function storeLogin(env: Environment, { urls, ...login }: Login): Promise<string | null> {
   const file = fileOf(env);
   if (file === null) return null;
@@ -28,7 +34,7 @@ export async function storeLogin(env: Environment, { urls, ...login }: Login): P
   return file;
 }
 
-/** The logins for any of these addresses. */
+/** Returns the logins for any of these addresses. */
 export function loginsAt(env: Environment, urls: readonly string[]): readonly Login[] {
   const known = readLogins(env);
   const others = withoutAny(known, urls.map(baseUrl));
@@ -44,15 +50,15 @@ function withoutAny(logins: readonly Login[], urls: readonly string[]): readonly
   return logins.filter((login) => !urls.some((url) => login.urls.includes(url)));
 }
 
-/** Only the user may read it. */
+/** Writes the logins to a file that only the user may read. */
 async function writeLogins(file: string, logins: readonly Login[]): Promise<void> {
-  // Every command reads this file, and few write it.
+  // The module is imported on demand, because every command reads the logins and few write them.
   const { writeDurably } = await import('../../platform/fs/files.ts');
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
   await writeDurably(file, `${JSON.stringify(logins, null, 2)}\n`, 0o600);
 }
 
-/** Omits expired logins. A damaged file counts as empty, and the next login replaces it. */
+/** Returns the stored logins that have not expired. */
 function readLogins(env: Environment): readonly Login[] {
   const file = fileOf(env);
   if (file === null) return [];
@@ -60,6 +66,7 @@ function readLogins(env: Environment): readonly Login[] {
     const logins = JSON.parse(readFileSync(file, 'utf8')) as readonly Login[];
     return logins.filter(({ urls, expiresAt }) => Array.isArray(urls) && Date.parse(expiresAt) > Date.now());
   } catch {
+    // A missing or damaged file counts as empty, and the next login replaces it.
     return [];
   }
 }

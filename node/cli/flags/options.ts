@@ -142,9 +142,9 @@ export function decimal(text: string): number {
 }
 
 function amounts(text: string, previous: Readonly<Record<string, number>> | undefined): Record<string, number> {
-  const at = text.indexOf('=');
-  if (at <= 0) throw new InvalidArgumentError('It must be NAME=N, e.g. android=1.');
-  return { ...previous, [text.slice(0, at)]: decimal(text.slice(at + 1)) };
+  const equals = text.indexOf('=');
+  if (equals <= 0) throw new InvalidArgumentError('It must be NAME=N, e.g. android=1.');
+  return { ...previous, [text.slice(0, equals)]: decimal(text.slice(equals + 1)) };
 }
 
 function retryCount(text: string): number | 'never' {

@@ -10,7 +10,7 @@ type Collection = Record<PropertyKey, unknown>;
 /** Returns the paths in the value of a document at which text is expected. */
 export type FindText = (value: unknown) => readonly Path[];
 
-/** The usual mistakes. The package's own messages may quote the file. */
+/** Messages for the usual mistakes. They replace those of the `yaml` package, which may quote the file. */
 const MISTAKES: Readonly<Partial<Record<ErrorCode, string>>> = {
   BAD_INDENT: 'the indentation is wrong, or a bracket is not closed',
   BAD_SCALAR_START: 'a value that begins with this character needs quotes',
@@ -41,12 +41,12 @@ export function parseDocuments(written: string, file: string, findText: FindText
     });
     return values.filter((value) => value !== null);
   } catch (error) {
-    // The package is recursive.
+    // The `yaml` package is recursive, so deep nesting overflows the stack.
     if (error instanceof RangeError) throw new UsageError(`${file} is nested too deeply`);
     if (error instanceof ReferenceError) {
       throw new UsageError(`${file}: an alias cannot be resolved`, 'put values that begin with * in quotes');
     }
-    // The package reports this mistake with a plain error.
+    // The `yaml` package reports this mistake with a plain `Error`.
     if (error instanceof Error && error.message.startsWith('Merge sources')) {
       throw new UsageError(`${file}: the value of << must be a mapping`);
     }
@@ -54,7 +54,7 @@ export function parseDocuments(written: string, file: string, findText: FindText
   }
 }
 
-/** Finds the places at which a schema refuses a value because it expects text. */
+/** Returns a function that finds the paths at which the schema refuses a value because it expects text. */
 export function textIn(schema: z.ZodType): FindText {
   const pathsOf = (issues: readonly z.core.$ZodIssue[]): readonly Path[] =>
     issues.flatMap((issue) => {
@@ -86,12 +86,15 @@ function valueOf(document: Document, findText: FindText, file: string): unknown 
     const key = path.at(-1);
     if (typeof text === 'string' && key !== undefined) (valueAt(value, path.slice(0, -1)) as Collection)[key] = text;
   }
-  // JSON has no such numbers, and would send null.
+  // JSON has no infinity or NaN, so such a number would be sent as null.
   if (hasNonFiniteNumber(value)) throw new UsageError(`${file} has a number that is not finite`);
   return value;
 }
 
-/** Aliases share one value, but a field that expects text must not change another that expects a number. */
+/**
+ * Returns a deep copy. YAML aliases share one value, so turning one field into text would otherwise change another
+ * field that expects a number.
+ */
 function withoutSharing(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || value instanceof Date) return value;
   if (Array.isArray(value)) return value.map(withoutSharing);

@@ -2,17 +2,23 @@ import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { UsageError } from '../../client/usage-error.ts';
 
-/** What Node puts in place of bytes that are not UTF-8. */
+/** The character that Node.js substitutes for bytes that are not UTF-8. */
 const REPLACEMENT = '\uFFFD';
 
-/** @throws UsageError for an argument that Node has changed, because it is not UTF-8 */
+/**
+ * Checks that the arguments are UTF-8.
+ * @throws UsageError for an argument that is not, and that Node.js has therefore changed
+ */
 export function expectUtf8Arguments(args: readonly string[]): void {
   if (!args.some((argument) => argument.includes(REPLACEMENT))) return;
   const damaged = rawStrings('cmdline').find((argument) => !isUtf8(argument));
   if (damaged !== undefined) refuse(`the argument ${JSON.stringify(damaged.toString('utf8'))}`);
 }
 
-/** @throws UsageError for a variable that Node has changed, because it is not UTF-8 */
+/**
+ * Checks that a variable is UTF-8.
+ * @throws UsageError if it is not, so that Node.js has changed its value
+ */
 export function expectUtf8Variable(name: string, value: string | undefined): void {
   if (value?.includes(REPLACEMENT) !== true) return;
   const raw = rawStrings('environ').find((variable) => variable.toString('latin1').startsWith(`${name}=`));
@@ -26,12 +32,13 @@ function refuse(what: string): never {
   );
 }
 
-/** The original bytes from /proc; empty on systems without it. */
+/** Returns the original bytes of each argument or variable of this process. */
 function rawStrings(kind: 'cmdline' | 'environ'): readonly Buffer[] {
   let rest: Buffer;
   try {
     rest = readFileSync(`/proc/self/${kind}`);
   } catch {
+    // A system without /proc does not reveal the original bytes, so nothing can be checked.
     return [];
   }
   const found: Buffer[] = [];

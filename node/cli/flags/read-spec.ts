@@ -6,7 +6,10 @@ import type { CommandContext } from '../terminal/command-context.ts';
 import { nameOf, readText } from '../../client/read-input.ts';
 import { UsageError } from '../../client/usage-error.ts';
 
-/** One job spec in JSON or YAML, which the node checks; `-` reads standard input. @throws UsageError */
+/**
+ * Reads one job spec in JSON or YAML from a file, or from standard input if `file` is `-`. The node validates the spec.
+ * @throws UsageError
+ */
 export async function readSpec(context: CommandContext, file: string): Promise<object> {
   const loadSchema = async () => (await import('../../../src/jobs/spec.ts')).jobSpecSchema;
   const values = await readDocuments(context, file, 'specBytes', loadSchema);
@@ -18,9 +21,10 @@ export async function readSpec(context: CommandContext, file: string): Promise<o
 }
 
 /**
- * Parses a file of JSON or YAML; `-` reads standard input. JSON loads no package, so that it starts quickly.
+ * Parses a file of JSON or YAML, or standard input if `file` is `-`. The YAML parser is loaded only if the text is not
+ * JSON, so that commands start quickly.
  * @param loadSchema returns the schema that says which values of YAML are text
- * @throws UsageError when the file is neither
+ * @throws UsageError if the file is neither JSON nor YAML
  */
 export async function readDocuments(
   context: CommandContext,

@@ -19,7 +19,10 @@ export async function readValue({ stdin, stderr }: CommandContext, prompt: strin
   }
 }
 
-/** `echo` and editors add a newline to a single line. A text of several lines, such as a key, keeps its last one. */
+/**
+ * Removes the newline that `echo` and editors add to a single line. A text of several lines, such as a key, keeps its
+ * last newline.
+ */
 function withoutLastNewline(text: string): string {
   const line = text.replace(/\r?\n$/, '');
   return line.includes('\n') ? text : line;

@@ -17,41 +17,47 @@ import { plain } from '../terminal/plain-text.ts';
 const TOKEN_ID = /^[0-9a-f]{16}$/;
 
 /**
- * The id of the job that has this name or short id, or whose id begins with the text. A whole id is returned unchanged,
- * also one that does not exist.
+ * Returns the id of the job that has this name or short id, or whose id begins with the text. A whole id is returned
+ * unchanged, even if no such job exists.
  * @throws UsageError `ambiguous` if several jobs match
- * @throws ApiError `notFound` if none does
+ * @throws ApiError `notFound` if no job matches
  */
 export async function resolveJobId(client: QuorateClient, text: string): Promise<string> {
   if (isJobId(text)) return text;
   return atMostOne('job', text, await findObjects(client, 'job', text))?.id ?? throwNoMatch('job', text);
 }
 
-/** The same for a group. @throws ApiError `unknownGroup` if no group matches */
+/**
+ * Resolves a group as `resolveJobId` resolves a job.
+ * @throws ApiError `unknownGroup` if no group matches
+ */
 export async function resolveGroupId(client: QuorateClient, text: string): Promise<string> {
   if (isGroupId(text)) return text;
   const named = await findObjects(client, 'group', text);
   // Scripts name groups after their build, so digits alone must not select a pipeline.
-  const found = named.length === 0 && text.includes('#') ? await numbered(client, text) : named;
+  const found = named.length === 0 && text.includes('#') ? await findPipelinesByNumber(client, text) : named;
   return atMostOne('group', text, found)?.id ?? throwNoMatch('group', text);
 }
 
-/** The same for a pipeline, which also has a number. Those of version 0.2 exist only as groups. */
+/**
+ * Resolves a pipeline by its id, name or number. Ids and names are looked up among the groups, because pipelines of
+ * version 0.2 exist only as groups.
+ */
 export async function resolvePipelineId(client: QuorateClient, text: string): Promise<string> {
   if (isGroupId(text)) return text;
-  const all = await Promise.all([findObjects(client, 'group', text), numbered(client, text)]);
+  const all = await Promise.all([findObjects(client, 'group', text), findPipelinesByNumber(client, text)]);
   const found = [...new Map(all.flat().map((one) => [one.id, one])).values()];
   return atMostOne('pipeline', text, found)?.id ?? throwNoMatch('pipeline', text);
 }
 
-async function numbered(client: QuorateClient, text: string): Promise<readonly Candidate[]> {
+async function findPipelinesByNumber(client: QuorateClient, text: string): Promise<readonly Candidate[]> {
   return (await findNumbered(client, text)).map((one) => ({ id: one.id, state: one.status, name: pipelineName(one) }));
 }
 
 /**
- * The same for other kinds, except that the node judges a text without a match: it may be the id of an object that the
- * caller can change but not list.
- * @param project of a build
+ * Resolves an object of another kind as `resolveJobId` resolves a job. A text without a match is returned unchanged,
+ * because it may be the id of an object that the caller can change but not list.
+ * @param project the project in which to look for a build
  */
 export async function resolveId(
   client: QuorateClient,
@@ -65,11 +71,11 @@ export async function resolveId(
     .filter((one) => project === undefined || one.project === project)
     // Users may choose the ids of builds, and `nightly-1` does not stand for `nightly-12`.
     .filter(({ id }) => kind !== 'build' || id === text || isGeneratedId(id));
-  // Among builds with the same id, the node chooses.
+  // If several builds have the same id, the node chooses among them.
   return atMostOne(kind, text, [...new Map(found.map((one) => [one.id, one])).values()])?.id ?? text;
 }
 
-/** The same as `resolveJobId` for a pipeline, job, group, test run or build. Pipelines are found as groups. */
+/** Resolves a pipeline, job, group, test run or build to its node in the job tree. Pipelines are found as groups. */
 export async function resolveTreeNode(client: QuorateClient, text: string): Promise<TreeNode> {
   const exact = await client.jobTree.find(text);
   if (exact !== null) return exact;
@@ -79,12 +85,13 @@ export async function resolveTreeNode(client: QuorateClient, text: string): Prom
     findObjects(client, 'test run', text).catch(noneIfUnlisted),
     findObjects(client, 'build', text).catch(noneIfUnlisted),
   ]);
-  const one = atMostOne('object', text, found.flat()) ?? atMostOne('pipeline', text, await numbered(client, text));
+  const one =
+    atMostOne('object', text, found.flat()) ?? atMostOne('pipeline', text, await findPipelinesByNumber(client, text));
   const node = one && (await client.jobTree.find(one.id, one.project === undefined ? {} : { project: one.project }));
   return node ?? throwNoMatch('pipeline, job, group, test run or build', text);
 }
 
-/** Resolves the objects by which a list or events are narrowed. */
+/** Returns the query with the names and short ids in its filters replaced by whole ids. */
 export async function withIds<
   Query extends { readonly [Name in 'job' | 'parent' | 'group' | 'runner']?: string | undefined },
 >(client: QuorateClient, query: Query): Promise<Query> {
@@ -105,7 +112,7 @@ function atMostOne(noun: string, text: string, found: readonly Candidate[]): Can
   throw new UsageError(`several ${noun}s match ${text}: ${shown}${more}`, 'use the ID of one of them', 'ambiguous');
 }
 
-/** The error of a node for an id that does not exist, so that `--json` prints the same fields. */
+/** Throws the error that a node returns for an unknown id, so that `--json` prints the same fields. */
 function throwNoMatch(noun: string, text: string): never {
   const code = noun === 'group' || noun === 'pipeline' ? 'unknownGroup' : 'notFound';
   const detail = `no ${noun} has the ID or name ${text}`;

@@ -2,7 +2,10 @@ import type { StoredCredentials } from '../../../src/backups/s3-address.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { s3CredentialsIn, s3PlaceIn } from '../../platform/object-storage/s3-settings.ts';
 
-/** The credentials for S3 that the cluster is to store. Undefined: the members use those of their machines. */
+/**
+ * Returns the credentials for S3 that the cluster should store, or undefined if the members are to use those of their
+ * own machines.
+ */
 export function credentialsToStore(
   env: NodeJS.ProcessEnv,
   { memberCredentials }: { readonly memberCredentials?: boolean | undefined },

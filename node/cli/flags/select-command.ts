@@ -1,24 +1,25 @@
 import type { Declaration, LeafDeclaration } from './define-command.ts';
 
-/** A word that stands where a command is expected, and is none. */
+/** A word that stands where a command is expected, but names no command. */
 export interface UnknownCommand {
   readonly kind: 'unknown';
   readonly word: string;
-  /** The word after it. */
+  /** The next word on the command line. */
   readonly following: string | undefined;
-  /** The command that lacks this subcommand. */
+  /** The command that lacks this subcommand, or null if the word is at the top level. */
   readonly noun: Declaration | null;
-  /** The word is also a valid operand of the default subcommand, as in `backup FILE`. */
+  /** Whether the word is also a valid operand of the default subcommand, as in `backup FILE`. */
   readonly mayBeOperand: boolean;
 }
 
+/** The command that the arguments select, with the arguments for the parser, or the word that is not a command. */
 export type Selection =
   | UnknownCommand
   | { readonly kind: 'known'; readonly name: string | undefined; readonly args: readonly string[] };
 
 /**
  * Finds the command before the parser is built. The parser would pass an unknown word on to the default subcommand, and
- * report it as a wrong operand of that.
+ * report it as a wrong operand of that subcommand.
  */
 export function selectCommand(declarations: readonly Declaration[], args: readonly string[]): Selection {
   const nameAt = skipConnectionFlags(args, 0);
@@ -35,11 +36,14 @@ export function selectCommand(declarations: readonly Declaration[], args: readon
   const following = wordAt(args, verbAt + 1);
   const mayBeOperand = hasOperands && following === undefined;
   if (!Object.hasOwn(noun.subcommands, verb)) return { kind: 'unknown', word: verb, following, noun, mayBeOperand };
-  // The parser accepts no flag between a noun and its verb.
+  // The parser accepts no flag between a noun and its verb, so the verb is moved directly after the noun.
   return { kind: 'known', name, args: args.toSpliced(verbAt, 1).toSpliced(nameAt + 1, 0, verb) };
 }
 
-/** `help NOUN VERB` means `NOUN VERB --help`. No other word is passed on: `run WORD --help` would start a job. */
+/**
+ * Treats `help NOUN VERB` as `NOUN VERB --help`. No other word is passed on, because `run WORD --help` would start a
+ * job.
+ */
 function selectHelp(declarations: readonly Declaration[], [name, verb]: readonly (string | undefined)[]): Selection {
   if (name === undefined) return selectCommand(declarations, ['--help']);
   const isNoun = declarations.some((declaration) => declaration.name === name && 'subcommands' in declaration);
@@ -51,9 +55,12 @@ function isDefaultWithOperands({ isDefault, operands }: LeafDeclaration): boolea
 }
 
 function skipConnectionFlags(args: readonly string[], start: number): number {
-  let at = start;
-  while (/^--(json$|(url|token)(=|$))/.test(args[at] ?? '')) at += /^--(url|token)$/.test(args[at] ?? '') ? 2 : 1;
-  return at;
+  let index = start;
+  while (/^--(json$|(url|token)(=|$))/.test(args[index] ?? '')) {
+    const hasSeparateValue = /^--(url|token)$/.test(args[index] ?? '');
+    index += hasSeparateValue ? 2 : 1;
+  }
+  return index;
 }
 
 function wordAt(args: readonly string[], at: number): string | undefined {

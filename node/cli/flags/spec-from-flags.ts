@@ -57,7 +57,7 @@ export async function specFromFlags(
   });
 }
 
-/** Each is `ID` or `ID:on`. */
+/** Resolves the values of `--after`, each of which is `ID` or `ID:CONDITION`. */
 async function dependenciesOf(
   client: QuorateClient,
   texts: readonly string[],
@@ -76,7 +76,10 @@ export function labelsOf(texts: readonly string[] | undefined): Record<string, s
   return texts && Object.fromEntries(texts.map((text) => splitPair('--label', text)));
 }
 
-/** As `labelsOf`, for a filter in which all labels must match. */
+/**
+ * Parses the values of --label for a filter in which all labels must match.
+ * @throws UsageError if one name has two different values
+ */
 export function wantedLabelsOf(texts: readonly string[] | undefined): Record<string, string> | undefined {
   const labels = labelsOf(texts);
   for (const text of texts ?? []) {
@@ -88,7 +91,7 @@ export function wantedLabelsOf(texts: readonly string[] | undefined): Record<str
 }
 
 /**
- * Parses the values of --env. For a name alone, the value is that in `env`.
+ * Parses the values of --env. A name without a value gets its value from `env`.
  * @param site where the variables are used; only UTF-8 reaches a cluster unchanged
  * @throws UsageError
  */
@@ -110,7 +113,7 @@ export function variablesOf(
 }
 
 function splitPair(flag: string, text: string): readonly [string, string] {
-  const at = text.indexOf('=');
-  if (at <= 0) throw new UsageError(`${flag} must be NAME=VALUE, not ${text}`);
-  return [text.slice(0, at), text.slice(at + 1)];
+  const equals = text.indexOf('=');
+  if (equals <= 0) throw new UsageError(`${flag} must be NAME=VALUE, not ${text}`);
+  return [text.slice(0, equals), text.slice(equals + 1)];
 }

@@ -2,7 +2,10 @@ import { areSimilar } from '../../../src/base/are-similar.ts';
 import type { Declaration } from './define-command.ts';
 import type { UnknownCommand } from './select-command.ts';
 
-/** What other programs call the same operation. These are only suggested, so that a guess never changes anything. */
+/**
+ * The words that other programs use for the same operation. They are only suggested and never run, so that a guess
+ * cannot change anything.
+ */
 const SYNONYMS: readonly (readonly string[])[] = [
   ['list', 'ls', 'ps'],
   ['show', 'status', 'view', 'describe', 'inspect', 'info', 'get'],
@@ -17,7 +20,7 @@ const SYNONYMS: readonly (readonly string[])[] = [
   ['cluster', 'node', 'nodes', 'member', 'members'],
 ];
 
-/** The commands that the user may have meant, in the form that the help shows. */
+/** Returns the commands that the user may have meant, in the form that the help shows. */
 export function suggestCommands(declarations: readonly Declaration[], unknown: UnknownCommand): readonly string[] {
   const { word, following, noun } = unknown;
   if (noun !== null) return closest(word, verbsOf(noun)).map((verb) => `${noun.name} ${verb}`);
@@ -47,7 +50,10 @@ function verbsOf(noun: Declaration): readonly string[] {
   return verbs.filter(([, { aliasOf }]) => aliasOf === undefined).map(([verb]) => verb);
 }
 
-/** The names that pass the strictest of these comparisons that any name passes. */
+/**
+ * Returns the names that resemble the word. The comparisons are tried from the strictest to the loosest, and the first
+ * one that matches any name decides.
+ */
 function closest(word: string, names: readonly string[]): readonly string[] {
   const comparisons: readonly ((name: string) => boolean)[] = [
     (name) => `${name}s` === word || lettersOf(name) === lettersOf(word),

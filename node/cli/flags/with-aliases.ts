@@ -1,8 +1,8 @@
 import type { LazyCommand, LeafDeclaration } from './define-command.ts';
 
 /**
- * Adds a hidden copy of a command for each of its other forms.
- * @param aliases from the words of the other form to those of the command
+ * Returns the commands with a hidden copy added for each alias.
+ * @param aliases maps the words of each alias to the words of its command
  */
 export function withAliases(
   commands: readonly LazyCommand[],

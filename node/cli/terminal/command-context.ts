@@ -25,7 +25,7 @@ export interface CommandContext<Layer = MemberLayer> {
   onExit(listener: () => void): () => void;
 }
 
-/** Standard input; a terminal can pass on each key without waiting for the end of the line. */
+/** Standard input. In raw mode, a terminal passes on each key without waiting for the end of the line. */
 export type Input = Readable & { readonly isTTY?: boolean; setRawMode?(mode: boolean): unknown };
 
 export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP';
@@ -36,7 +36,7 @@ export function processContext<Layer>(program: Program<Layer>): CommandContext<L
   return {
     program,
     env: process.env,
-    // Node opens it at the first use, and loads further modules for that.
+    // This is a getter because Node.js opens standard input at its first use, and loads further modules to do so.
     get stdin() {
       return process.stdin;
     },

@@ -3,8 +3,8 @@ import type { ActionContext } from './result.ts';
 type Page = 'jobs' | `${'jobs' | 'groups' | 'pipelines'}/${string}`;
 
 /**
- * Shows where the console has what a command has started. Only a terminal gets it, because scripts may read standard
- * error. Inside a job, the address of the node is valid only there.
+ * Prints a link to the console's page for what a command has started. Only a terminal gets the link, because scripts
+ * may read standard error. It is omitted inside a job, where the address of the node is not valid for a browser.
  */
 export function printConsoleLink(
   { stderr, format, env }: ActionContext,

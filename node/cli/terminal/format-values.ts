@@ -8,19 +8,19 @@ export function formatLabels(labels: Readonly<Record<string, string>>): string {
     .join(' ');
 }
 
-/** For example "3 running, 2 succeeded"; empty if there are no jobs. */
+/** Formats counts by state, as in "3 running, 2 succeeded". The result is empty if there are no jobs. */
 export function formatCounts(counts: Readonly<Partial<Record<JobState, number>>>): string {
   return JOB_STATES.filter((state) => (counts[state] ?? 0) > 0)
     .map((state) => `${counts[state]} ${state}`)
     .join(', ');
 }
 
-/** The age may be slightly negative, because the clocks of two machines differ. */
+/** Formats an age as "now" or "5s ago". The age may be slightly negative, because the clocks of machines differ. */
 export function formatAge(ms: number): string {
   return ms < 1000 ? 'now' : `${formatDuration(ms)} ago`;
 }
 
-/** Leaves out the id, which has a column of its own. */
+/** Formats the labels of a runner without the one for its id, which has a column of its own. */
 export function formatRunnerLabels({ [RUNNER_LABEL]: _id, ...labels }: Readonly<Record<string, string>>): string {
   return formatLabels(labels);
 }

@@ -3,10 +3,10 @@ import type { CommandContext, StopSignal } from './command-context.ts';
 import { EXIT } from './result.ts';
 
 /**
- * Does work that can be interrupted at any time. The first signal aborts it and calls `onInterrupted`; the second one ends
- * the program at once.
- * @param onInterrupted reports what continues and how to follow it. It receives the exit code of the signal, and returns
- *   that of the program
+ * Runs work that can be interrupted at any time. The first signal aborts the work, after which `onInterrupted` is
+ * called. A second signal ends the program at once.
+ * @param onInterrupted reports what continues and how to follow it. It receives the exit code of the signal, and
+ * returns the exit code of the program.
  */
 export async function untilInterrupted(
   context: CommandContext,
@@ -42,8 +42,9 @@ export class Interrupted extends Error {
 }
 
 /**
- * Does work that undoes itself when it is aborted, as it is by the first signal; the second ends the program at once.
- * @param message of the error that is thrown then
+ * Runs work that undoes itself when it is aborted. The first signal aborts the work, and a second one ends the program
+ * at once.
+ * @param message the message of the error that is thrown after an interrupt
  * @throws Interrupted; what the work throws
  */
 export async function undoneByInterrupt<Result>(
@@ -66,7 +67,7 @@ export async function undoneByInterrupt<Result>(
   }
 }
 
-/** What a shell reports for a process that this signal has ended. */
+/** Returns the exit code that a shell reports for a process that this signal has ended. */
 export function interruptExitCode(signal: StopSignal | 'SIGPIPE'): number {
   return exitCodeOfSignal(signal) ?? EXIT.failed;
 }

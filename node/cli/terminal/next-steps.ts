@@ -4,16 +4,16 @@ import { type Fault, type FaultCode, Rejection, type RejectionCode } from '../..
 /** What to do next, by the code of the error that a node has reported. */
 export type Advice = Readonly<Partial<Record<string, string>>>;
 
-/** A newer node may report a code that this version does not know. */
+/** The guide with a wider key type, because a newer node may report a code that this version does not know. */
 const GUIDE: Readonly<Record<string, ErrorGuide>> = ERROR_GUIDE;
 
-/** Errors of the client itself, which no node reported. */
+/** The remedies for errors that the client itself detects. */
 const CLIENT_ERRORS: Readonly<Record<string, string>> = {
   badAnswer: 'check that --url is the address of a Quorate node of this version, and the settings of any proxy',
   outcomeUnknown: 'check whether the job exists before you submit it again: quorate job list',
 };
 
-/** When a node cannot start, or this machine found the error, the remedy differs from that for a request. */
+/** The remedies for errors that arise on this machine, as when a node cannot start, rather than in a request. */
 const ON_THIS_MACHINE: Partial<Record<RejectionCode | FaultCode, string | null>> = {
   wrongCluster: 'use another folder with --data, or a join token of the cluster that the folder belongs to',
   wrongVersion: 'use the newer version of quorate that wrote the folder',
@@ -28,7 +28,7 @@ const ON_THIS_MACHINE: Partial<Record<RejectionCode | FaultCode, string | null>>
   diskFull: 'free space on the disk of the data folder',
 };
 
-/** Where the general remedy, which is about jobs, would mislead: by command and code. */
+/** The remedies, by command and code, that replace a general one that would mislead. */
 const FOR_COMMAND: Readonly<Record<string, Advice>> = {
   status: {
     notFound: 'list the existing ones: quorate job list; for a pipeline, group, test run or build, add --tree',
@@ -53,7 +53,7 @@ const LISTS: Readonly<Record<string, string>> = {
   'identity-provider': 'quorate identity-provider list',
   cache: 'quorate cache list',
 };
-/** Only these have the flag that the remedy for `gone` names. */
+/** The only commands that have the flag that the remedy for `gone` names. */
 const SUBMITTING_COMMANDS: readonly string[] = ['submit', 'batch'];
 const JOB_COMMANDS: readonly string[] = [
   'status',
@@ -74,9 +74,10 @@ const JOB_COMMANDS: readonly string[] = [
 ];
 
 /**
- * @param code also one that this version does not know
- * @param command the name of its declaration
- * @param advice that of the command, which takes precedence
+ * Returns what the user should do after an error in a response, or null if there is no advice.
+ * @param code the code of the error, which this version may not know
+ * @param command the name in the command's declaration
+ * @param advice the command's own advice, which takes precedence
  */
 export function nextAfterResponse(code: string, command: string | null, advice: Advice = {}): string | null {
   const specific = advice[code] ?? (command === null ? undefined : FOR_COMMAND[command]?.[code]);
@@ -87,8 +88,9 @@ export function nextAfterResponse(code: string, command: string | null, advice: 
   return list === undefined ? null : `list the existing ones: ${list}`;
 }
 
+/** Returns what the user should do after an error that arose on this machine, or null if there is no advice. */
 export function nextOnThisMachine(error: Rejection | Fault, command: string | null): string | null {
-  // The message names the disk, which is not that of a data folder.
+  // The full disk is not that of a data folder, which the general remedy assumes. The message names it.
   if (command === 'backup' && error.code === 'diskFull')
     return 'to make room in a target, see quorate backup prune --help';
   if (command === 'backup' && error.code === 'blobUnavailable')
@@ -100,7 +102,10 @@ export function nextOnThisMachine(error: Rejection | Fault, command: string | nu
   return ON_THIS_MACHINE[error.code] ?? null;
 }
 
-/** @param flag names the folder or address that another program uses, often a node that is already running */
+/**
+ * Returns the advice for a folder or address that another program uses, often a node that is already running.
+ * @param flag the flag that names the folder or address
+ */
 function nextAfterConflict(flag: string): string {
   const running = 'use the node that is running there (quorate cluster status), or stop it';
   if (flag === '--data') return `${running}; a second node needs its own folder: --data FOLDER`;

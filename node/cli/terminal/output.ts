@@ -11,7 +11,7 @@ type OutputStream = Writable & {
   readonly rows?: number;
 };
 
-/** How often it is checked whether a pipe still has a reader. */
+/** The interval at which a pipe is checked for a reader. */
 const READER_CHECK_MS = 100;
 
 /**
@@ -23,7 +23,7 @@ export class Output {
   #closed = false;
   #failure: Error | null = null;
 
-  /** @param name names the stream in error messages */
+  /** @param name the name of the stream in error messages */
   constructor(stream: OutputStream, name = 'the output') {
     this.#stream = stream;
     stream.on('error', (error: NodeJS.ErrnoException) => {
@@ -36,12 +36,12 @@ export class Output {
     return this.#stream.isTTY === true;
   }
 
-  /** The width of the terminal; null if this is not one. */
+  /** The width of the terminal, or null if the stream is not a terminal. */
   get columns(): number | null {
     return this.isTerminal ? (this.#stream.columns ?? null) : null;
   }
 
-  /** The height of the terminal; null if this is not one. */
+  /** The height of the terminal, or null if the stream is not a terminal. */
   get rows(): number | null {
     return this.isTerminal ? (this.#stream.rows ?? null) : null;
   }
@@ -52,8 +52,8 @@ export class Output {
   }
 
   /**
-   * Calls the listener once when the reader closes the stream; on Linux, even while nothing is written. Returns a
-   * function that stops the checks.
+   * Calls the listener once when the reader closes the stream. On Linux, this is detected even while nothing is
+   * written. Returns a function that stops the checks.
    */
   onClosed(listener: () => void): () => void {
     const { fd } = this.#stream;
@@ -67,18 +67,21 @@ export class Output {
     return () => clearInterval(timer);
   }
 
-  /** Returns the text unchanged without a terminal, or if NO_COLOR is set. */
+  /** Applies a style to the text. The text stays unchanged without a terminal, or if NO_COLOR is set. */
   paint(style: Style, text: string): string {
     return style === 'plain' ? text : styleText(style, text, { stream: this.#stream });
   }
 
-  /** Returns a function that removes the listener. */
+  /** Calls the listener whenever the terminal is resized. Returns a function that removes the listener. */
   onResize(listener: () => void): () => void {
     this.#stream.on('resize', listener);
     return () => void this.#stream.off('resize', listener);
   }
 
-  /** Resolves when more may be written. @throws the system's error when the bytes cannot be written */
+  /**
+   * Writes the data, and resolves when more may be written.
+   * @throws the system's error if the bytes cannot be written
+   */
   async write(data: string | Uint8Array): Promise<void> {
     this.#throwIfFailed();
     if (this.#closed || this.#stream.write(data)) return;
@@ -94,7 +97,10 @@ export class Output {
     return this.write(`${text}\n`);
   }
 
-  /** Resolves when everything is handed to the system. @throws the system's error when it could not be */
+  /**
+   * Resolves when all output has been handed to the system.
+   * @throws the system's error if a write has failed
+   */
   async flush(): Promise<void> {
     this.#throwIfFailed();
     if (this.#closed) return;
@@ -110,11 +116,11 @@ export class Output {
 }
 
 /**
- * The process that reads a pipe, as Linux shows it in /proc. Node reports that a reader has gone only after a write, and
- * a program that has nothing to write would keep the shell waiting.
+ * The process that reads a pipe, as Linux shows it in /proc. Node.js reports that the reader is gone only after a
+ * write, so a program that has nothing to write would keep the shell waiting.
  */
 class PipeReader {
-  /** For example `pipe:[4711]`. */
+  /** The name of the pipe in /proc, such as `pipe:[4711]`. */
   readonly #pipe: string;
   /** A file descriptor of the reader: `/proc/PID/fd/N`. */
   #found: string;
@@ -124,7 +130,7 @@ class PipeReader {
     this.#found = found;
   }
 
-  /** @returns null when the file is not a pipe, or when its reader is not visible to this process */
+  /** Finds the reader of a pipe. Returns null if the file is not a pipe, or if its reader is not visible. */
   static of(fd: number): PipeReader | null {
     if (process.platform !== 'linux' || !fstatSync(fd).isFIFO()) return null;
     const pipe = linkAt(`/proc/self/fd/${fd}`);
@@ -132,7 +138,7 @@ class PipeReader {
     return pipe === null || found === null ? null : new PipeReader(pipe, found);
   }
 
-  /** Whether the pipe still has a reader; another process may have inherited it. */
+  /** Returns whether the pipe still has a reader, which may be another process that has inherited it. */
   exists(): boolean {
     if (linkAt(this.#found) === this.#pipe) return true;
     const next = findReader(this.#pipe);
@@ -143,7 +149,7 @@ class PipeReader {
 
 function findReader(pipe: string): string | null {
   const pids = namesIn('/proc').filter((name) => /^\d+$/.test(name));
-  // Shells start the programs of a pipeline one after another.
+  // Shells start the programs of a pipeline one after another, so the nearest process ids are searched first.
   const distance = (pid: string): number => Math.abs(Number(pid) - process.pid);
   for (const pid of pids.toSorted((a, b) => distance(a) - distance(b))) {
     for (const fd of namesIn(`/proc/${pid}/fd`)) {
@@ -154,16 +160,16 @@ function findReader(pipe: string): string | null {
   return null;
 }
 
-/** The permissions of the link are those with which the file was opened. */
+/** Returns whether a descriptor in /proc is open for reading, which the permissions of its link show. */
 function isReadable(path: string): boolean {
   return ((lstatSync(path, { throwIfNoEntry: false })?.mode ?? 0) & 0o400) !== 0;
 }
 
-/** None for a process that has ended or belongs to another user. */
 function namesIn(folder: string): readonly string[] {
   try {
     return readdirSync(folder);
   } catch {
+    // The process has ended, or belongs to another user.
     return [];
   }
 }
@@ -172,6 +178,7 @@ function linkAt(path: string): string | null {
   try {
     return readlinkSync(path);
   } catch {
+    // The descriptor has been closed, or this process may not inspect it.
     return null;
   }
 }

@@ -4,19 +4,19 @@ import type { ActionContext } from './result.ts';
 import { cut, widthOf } from './text-width.ts';
 
 export interface ProgressOptions {
-  /** The label after the count, such as "ended". A function returns the whole text, for work that has no steady rate. */
+  /** The label after the count, such as "ended". For work without a steady rate, a function returns the whole text. */
   readonly what: string | (() => string);
-  /** Null if unknown. */
+  /** The number of items, or null if it is unknown. */
   readonly total: number | null;
-  /** Nothing is shown. */
+  /** If set, no progress is shown. */
   readonly quiet?: true | undefined;
 }
 
 /** The clock of a progress bar. */
 export interface Ticker {
-  /** Monotonic milliseconds. */
+  /** Returns the time on a monotonic clock, in milliseconds. */
   now(): number;
-  /** Returns a function that stops the timer. */
+  /** Calls the action at the given interval. Returns a function that stops the timer. */
   every(ms: number, action: () => void): () => void;
 }
 
@@ -34,9 +34,9 @@ const TICKER: Ticker = {
 };
 
 const FRAME_MS = 100;
-/** The interval without a terminal, long enough not to flood a CI log. */
+/** The time between lines if there is no terminal. It is long enough not to flood a CI log. */
 const LINE_MS = 10_000;
-/** A line without news is repeated only this often. Some CI systems stop a job that prints nothing for ten minutes. */
+/** How often an unchanged line is repeated. Some CI systems stop a job that prints nothing for ten minutes. */
 const UNCHANGED_LINE_MS = 300_000;
 const RATE_MS = 10_000;
 const BAR_WIDTH = { min: 8, max: 24 } as const;
@@ -57,7 +57,7 @@ export class Progress implements Disposable {
   #total: number | null;
   #detail = '';
   #isShown = false;
-  /** The last line without a terminal, apart from its times and rate. */
+  /** The last line that was printed without a terminal, apart from its times and rate, and when it was printed. */
   #logged: { readonly state: string; readonly atMs: number } | null = null;
 
   constructor(
@@ -71,15 +71,15 @@ export class Progress implements Disposable {
     this.#total = options.total;
     this.#startedAt = ticker.now();
     this.#rate.add(0, this.#startedAt);
-    this.#stopTicking =
-      options.quiet === true || format === 'json'
-        ? () => undefined
-        : stderr.isTerminal
-          ? ticker.every(FRAME_MS, () => this.#draw())
-          : ticker.every(LINE_MS, () => this.#log());
+    if (options.quiet === true || format === 'json') this.#stopTicking = () => undefined;
+    else if (stderr.isTerminal) this.#stopTicking = ticker.every(FRAME_MS, () => this.#draw());
+    else this.#stopTicking = ticker.every(LINE_MS, () => this.#log());
   }
 
-  /** @param detail shown after the count, such as counts by state */
+  /**
+   * Sets the number of finished items.
+   * @param detail the text after the count, such as counts by state
+   */
   set(
     done: number,
     { total = this.#total, detail = this.#detail }: { total?: number | null; detail?: string } = {},
@@ -110,6 +110,7 @@ export class Progress implements Disposable {
     const text = this.#describe();
     if (state === this.#logged?.state && atMs - this.#logged.atMs < UNCHANGED_LINE_MS) return;
     this.#logged = { state, atMs };
+    // The stream keeps its failure, and throws it again at the next write or flush.
     void this.#stderr.line(`quorate: ${text}`).catch(() => undefined);
   }
 
@@ -119,6 +120,7 @@ export class Progress implements Disposable {
     const width = Math.min(BAR_WIDTH.max, columns - widthOf(text) - '[] '.length);
     const bar = this.#total === null || width < BAR_WIDTH.min ? '' : `[${drawBar(this.#done / this.#total, width)}] `;
     this.#isShown = true;
+    // The stream keeps its failure, and throws it again at the next write or flush.
     void this.#stderr.write(CLEAR + cut(bar + text, columns)).catch(() => undefined);
   }
 
@@ -126,6 +128,7 @@ export class Progress implements Disposable {
   clear(): void {
     if (!this.#isShown) return;
     this.#isShown = false;
+    // The stream keeps its failure, and throws it again at the next write or flush.
     void this.#stderr.write(CLEAR).catch(() => undefined);
   }
 
@@ -144,14 +147,17 @@ export class Progress implements Disposable {
     return parts.filter((part) => part !== '').join(', ');
   }
 
-  /** Estimated from the rate of the last seconds; null if there is none yet. */
+  /** Estimates the remaining time from the recent rate. Returns null if the total or the rate is unknown. */
   #timeLeft(rate: number | null): string | null {
     if (this.#total === null || rate === null || rate <= 0) return null;
     return `${formatDuration(Math.ceil(Math.max(0, this.#total - this.#done) / rate) * 1000)} left`;
   }
 }
 
-/** @param part NaN if the total is zero, which counts as complete */
+/**
+ * Returns the characters of a bar.
+ * @param part the finished fraction, or NaN if the total is zero, which counts as complete
+ */
 function drawBar(part: number, width: number): string {
   const full = Math.round(Math.min(1, Number.isNaN(part) ? 1 : part) * width);
   return '#'.repeat(full) + '-'.repeat(width - full);
@@ -162,19 +168,20 @@ export class RateWindow {
   readonly #windowMs: number;
   #samples: Sample[] = [];
 
-  /** @param windowMs short enough for the rate to be current, and long enough for it to be steady */
+  /** @param windowMs the time to average over: short enough for a current rate, and long enough for a steady one */
   constructor(windowMs: number) {
     this.#windowMs = windowMs;
   }
 
   /**
-   * @param atMs on a monotonic clock
-   * @returns the increase per second; null until there are two samples, and after the count has decreased
+   * Records a sample and returns the current rate.
+   * @param atMs the time of the sample, on a monotonic clock
+   * @returns the increase per second, or null until there are two samples and after the count has decreased
    */
   add(count: number, atMs: number): number | null {
     if (count < (this.#samples.at(-1)?.count ?? 0)) this.#samples = [];
     this.#samples.push({ atMs, count });
-    // The last one at or before the beginning of the window stays, so that it is covered in full.
+    // The last sample at or before the start of the window is kept, so that the samples cover the whole window.
     while ((this.#samples[1]?.atMs ?? Infinity) <= atMs - this.#windowMs) this.#samples.shift();
     const first = this.#samples[0];
     if (first === undefined || first.atMs >= atMs) return null;

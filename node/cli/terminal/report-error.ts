@@ -21,7 +21,7 @@ export interface ErrorReport {
   readonly next: string | null;
   /** The problem details from a node. */
   readonly problem?: Problem;
-  /** Only for a bug. */
+  /** The stack trace, which is present only for a bug. */
   readonly stack?: string;
 }
 
@@ -44,7 +44,7 @@ export function reportError(
   return printReport(stderr, describeError(error, command, advice), format);
 }
 
-/** Writes a report and returns its exit code. Used directly for what is not an error, such as a timeout of a wait. */
+/** Writes a report and returns its exit code. Commands also call this for outcomes such as the timeout of a wait. */
 export async function printReport(stderr: Output, report: ErrorReport, format: OutputFormat): Promise<number> {
   if (format === 'json') await stderr.line(JSON.stringify(problemOf(report)));
   else {
@@ -55,7 +55,7 @@ export async function printReport(stderr: Output, report: ErrorReport, format: O
   return report.exitCode;
 }
 
-/** The status is present if a node answered. */
+/** An error as `--json` prints it. The status is present only if a node answered. */
 type CliProblem = Omit<Problem, 'status'> & {
   readonly status?: number;
   readonly next?: string;
@@ -75,6 +75,7 @@ const TITLES: Readonly<Record<number, string>> = {
   [EXIT.none]: 'Nothing found',
 };
 
+/** Converts any thrown value to the report that the user sees. An unknown error is reported as a bug. */
 export function describeError(error: unknown, command: string | null, advice: Advice = {}): ErrorReport {
   if (error instanceof UsageError) {
     return { exitCode: EXIT.usage, what: error.message, code: error.code, next: error.next };

@@ -6,7 +6,7 @@ import { plain } from './plain-text.ts';
 import type { Progress } from './progress.ts';
 import type { ActionContext } from './result.ts';
 
-/** Prints why the jobs that a command waits for do not start, until it is disposed. */
+/** Prints why the awaited jobs do not start, until the result is disposed. */
 export function reportWaits(
   context: ActionContext,
   client: QuorateClient,
@@ -23,7 +23,10 @@ export function reportWaits(
   });
 }
 
-/** Prints nothing with --json, because programs parse all of standard error as the error of a failed command. */
+/**
+ * Prints why a job waits. It prints nothing with --json, because programs parse all of standard error as the error of a
+ * failed command.
+ */
 export function printWaitNotice({ stderr, print }: ActionContext, notice: WaitNotice): void {
   const show = (line: string): string => plain(stderr.isTerminal ? withShortIds(line) : line);
   // A failure of the stream is reported when it is flushed.

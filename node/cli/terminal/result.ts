@@ -1,8 +1,8 @@
 import type { CommandContext } from './command-context.ts';
 
 /**
- * The exit codes of the program; `run` returns that of its job instead. `none`: something that may be absent, such as a
- * cache, was not found.
+ * The exit codes of the program. `quorate run` returns the exit code of its job instead. `none` means that something
+ * that may be absent, such as a cache, was not found.
  */
 export const EXIT = { done: 0, failed: 1, usage: 2, unreachable: 3, refused: 4, none: 5 } as const;
 
@@ -10,18 +10,22 @@ export type OutputFormat = 'text' | 'json';
 
 /** Something that a command prints, in both formats. A part that is absent prints nothing. */
 export interface Result {
-  /** With --json, printed as one line. */
+  /** The value that `--json` prints as one line. */
   readonly value?: unknown;
-  /** With --json, printed one per line. */
+  /** The values that `--json` prints one per line, if there is no `value`. */
   readonly items?: readonly unknown[];
-  /** Without --json, printed with a newline. A function receives the width of the terminal, or null if there is none. */
+  /**
+   * The text that is printed without `--json`, followed by a newline. A function receives the width of the terminal, or
+   * null if there is none.
+   */
   readonly text?: string | ((columns: number | null) => string) | undefined;
-  /** Without --json, printed to standard error after the text. */
+  /** The text that is printed to standard error after `text`, and never with `--json`. */
   readonly note?: string | undefined;
-  /** Applies to the result that an action returns. The default is 0. */
+  /** The exit code, by default 0. It counts only in the result that an action returns. */
   readonly exitCode?: number;
 }
 
+/** The context of a running action, which adds the chosen output format and a way to print in it. */
 export interface ActionContext extends CommandContext {
   readonly format: OutputFormat;
   /** Prints a result before the action ends, such as an item of a stream. */

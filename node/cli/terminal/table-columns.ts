@@ -11,7 +11,10 @@ const EXPLANATIONS = ['REASON', 'WHY', 'PROBLEM', 'MESSAGE', 'NOTES', 'DETAILS']
 const LISTS = ['LABELS', 'SCOPES', 'RULES', 'LIMITS', 'ADDRESSES', 'JOBS', 'CASES', 'WHO', 'OBJECT'];
 
 const IDS = ['ID', 'JOB', 'RUNNER', 'WORKER', 'MEMBER', 'BUILD', 'TEST RUN'];
-/** Beside a stage, a job is a name. Beside the machine of a pool, an id is that of its engine. */
+/**
+ * The columns of ids that stay whole if the table also has the given other column. Beside a stage, a job is a name.
+ * Beside the machine of a pool, an id is that of its engine.
+ */
 const WHOLE_BESIDE: Readonly<Record<string, string>> = { JOB: 'STAGE', ID: 'MACHINE' };
 const STATES = ['STATE', 'STATUS', 'RESULT'];
 const COUNTS = ['JOBS', 'QUEUED', 'RUNNING', 'ACTIONS', 'CACHED', 'RUNS', 'FIRED', 'SKIPPED', 'MISSED', 'REFUSED'];
@@ -20,15 +23,18 @@ const EXACT_TIMES = ['TIME', 'DUE', 'NEXT', 'RUN'];
 
 const TIME = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
 
-/** Any other column may contain what a command needs, such as a name or a path, so it is kept whole. */
+/**
+ * Returns how a column handles wide cells. A column in none of the lists is kept whole, because it may contain what
+ * another command needs, such as a name or a path.
+ */
 export function overflowOf(heading: string): Overflow {
   if (SUMMARIES.includes(heading)) return 'cut';
   return EXPLANATIONS.includes(heading) || LISTS.includes(heading) ? 'wrap' : 'keep';
 }
 
 /** Converts a cell from the form that scripts read to that of the console. */
-export function readableCell(headings: readonly string[], at: number, cell: string, now: number): string {
-  const heading = headings[at] ?? '';
+export function readableCell(headings: readonly string[], column: number, cell: string, now: number): string {
+  const heading = headings[column] ?? '';
   if (headings.some((other) => other === WHOLE_BESIDE[heading])) return cell;
   if (IDS.includes(heading)) return cell.replace(/^\S+(?=$| \()/, shortId);
   if (STATES.includes(heading)) return cell.replace(/^[a-z]\w*$/, inWords);

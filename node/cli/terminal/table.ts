@@ -10,6 +10,7 @@ const SHRUNK_WIDTH = 24;
 
 interface Column {
   readonly name: string;
+  /** The index of the column's cell in each row. */
   readonly at: number;
   readonly overflow: Overflow;
   width: number;
@@ -23,9 +24,9 @@ export interface TableLayout<Item> {
 }
 
 /**
- * Rows under a heading. A pipe gets each row on one line, with all cells as they are given.
- * @param columns of the terminal; null if there is none
- * @param optional names of columns that a narrow terminal omits, the least important first
+ * Formats rows under a heading. A pipe gets each row on one line, with all cells as they are given.
+ * @param columns the width of the terminal, or null if there is none
+ * @param optional the names of the columns that a narrow terminal omits, the least important first
  */
 export function table(
   heading: readonly string[],
@@ -39,7 +40,10 @@ export function table(
   return [...lines.flat(), ...note].join('\n');
 }
 
-/** @returns the lines of the heading and of each row, and the omitted columns that have values */
+/**
+ * Fits a table to the terminal. Returns the lines of the heading and of each row, and the names of the omitted columns
+ * that have values.
+ */
 export function layOutTable(
   heading: readonly string[],
   rows: readonly (readonly string[])[],
@@ -56,7 +60,7 @@ export function layOutTable(
     name,
     at,
     overflow: at === 0 ? 'keep' : overflowOf(name),
-    // A spread of all rows would overflow the stack: there may be more than 100,000.
+    // Spreading the rows into `Math.max` would overflow the stack, because there may be more than 100,000.
     width: cells.reduce((widest, row) => Math.max(widest, widthOf(row[at] ?? '')), name.length),
   }));
   const empty = all.filter(({ at }) => at > 0 && cells.every((row) => !row[at]));
@@ -103,7 +107,10 @@ function totalWidth(widths: readonly number[]): number {
   return widths.reduce((sum, width) => sum + width, GAP.length * (widths.length - 1));
 }
 
-/** Text that is wider than its column stays whole, and moves what it would cover to the next line, as in `df`. */
+/**
+ * Returns the lines of one row. Text that is wider than its column stays whole, and pushes the cells that it would
+ * cover to the next line, as in `df`.
+ */
 function rowLines(row: readonly string[], shown: readonly Column[], room: number): readonly string[] {
   const lines = [''];
   let start = 0;
@@ -128,19 +135,19 @@ function indentedLines(text: string, room: number): readonly string[] {
   return text === '' ? [] : wrap(text, room - GAP.length).map((line) => GAP + line);
 }
 
-/** Names and values, one pair per line. Null values are omitted. */
+/** Formats names and values, one pair per line. Null values are omitted. */
 export function fields(pairs: readonly (readonly [name: string, value: string | null])[]): string {
   const shown = pairs.flatMap(([name, value]) => (value === null ? [] : [[name, plain(value)]]));
   const width = shown.reduce((widest, [name = '']) => Math.max(widest, name.length), 0);
   return shown.map(([name = '', value = '']) => `${name.padEnd(width)}${GAP}${value}`).join('\n');
 }
 
-/** A table with a heading, or a line of JSON for each item. */
+/** Returns a result that prints the items as a table, or with `--json` as one line each. */
 export function listResult<Item>(items: readonly Item[], { heading, rowOf, optional }: TableLayout<Item>): Result {
   return { items, text: (columns) => table(heading, items.map(rowOf), columns, optional) };
 }
 
-/** Like `listResult`, with a note if there are more pages. */
+/** Returns the result of `listResult` for one page, with a note if there are more pages. */
 export function pageResult<Item>({ items, nextCursor }: Page<Item>, layout: TableLayout<Item>): Result {
   const note = nextCursor === null ? undefined : `Showing the first ${items.length}; use --limit N to see more`;
   return { ...listResult(items, layout), note };

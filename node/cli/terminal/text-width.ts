@@ -1,10 +1,10 @@
 import { createRequire } from 'node:module';
 import type * as StringWidth from 'string-width';
 
-/** Characters that are one column wide and one code unit long. */
+/** Matches text in which every character is one column wide and one code unit long. */
 const SIMPLE = /^[\x20-\x7e…█░]*$/;
 
-/** The width of the text on a terminal. It must not contain control characters. */
+/** Returns the width of the text on a terminal. The text must not contain control characters. */
 export function widthOf(text: string): number {
   return SIMPLE.test(text) ? text.length : measure(text);
 }
@@ -39,7 +39,10 @@ export function padEnd(text: string, columns: number): string {
   return text + ' '.repeat(Math.max(0, columns - widthOf(text)));
 }
 
-/** The package is loaded on demand, because that takes longer than loading all other modules of a command. */
+/**
+ * Measures text with `string-width`. The package is loaded on demand, because it takes longer to load than all other
+ * modules of a command.
+ */
 function measure(text: string): number {
   const { default: stringWidth } = createRequire(import.meta.url)('string-width') as typeof StringWidth;
   return stringWidth(text);

@@ -17,7 +17,10 @@ export function downloadFolder(context: ActionContext, path: string, { count, wr
   });
 }
 
-/** Passes the chunks of a transfer through, and shows its progress. @param size in bytes */
+/**
+ * Passes the chunks of a transfer through, and shows its progress.
+ * @param size the total number of bytes
+ */
 export async function* withProgress(
   context: ActionContext,
   chunks: AsyncIterable<Uint8Array>,
@@ -26,7 +29,8 @@ export async function* withProgress(
   using progress = new Progress(context, { what: 'MiB', total: inMiB(size) });
   let transferred = 0;
   for await (const chunk of chunks) {
-    progress.set(inMiB((transferred += chunk.length)));
+    transferred += chunk.length;
+    progress.set(inMiB(transferred));
     yield chunk;
   }
 }

@@ -15,8 +15,9 @@ interface UploadOptions {
 }
 
 /**
- * Uploads the files of a folder that the cluster lacks. @returns the digest of the tree's root, as `sha256:…`
- * @throws UsageError if it is not a folder; Rejection `invalidTree`, `tooLarge`
+ * Uploads the files of a folder that the cluster lacks.
+ * @returns the digest of the tree's root, as `sha256:…`
+ * @throws UsageError if the path is not a folder; Rejection `invalidTree`, `tooLarge`
  */
 export async function uploadWithProgress(
   context: ActionContext,
@@ -24,6 +25,7 @@ export async function uploadWithProgress(
   folder: string,
   { ignore, ifInterrupted }: UploadOptions,
 ): Promise<string> {
+  // A path that cannot be examined is reported below as not being a folder.
   const isFolder = (await stat(folder).catch(() => null))?.isDirectory() ?? false;
   if (!isFolder) throw new UsageError(`${folder} is not a folder`);
   return undoneByInterrupt(context, ifInterrupted, async (signal) => {

@@ -40,7 +40,7 @@ export const audit: Action<typeof AUDIT> = {
       );
     }
     const found: AuditEntryView[] = [];
-    // Pages may have fewer entries than requested, or none, if few match.
+    // If few entries match, a page may have fewer entries than requested, or none.
     for await (const { items } of auditPages(client.audit, {
       ...filter,
       ...times,

@@ -31,16 +31,17 @@ interface Authorization {
 }
 
 interface RedirectOptions {
-  /** Without a port, a free one is used. */
+  /** The address to which the provider sends the browser back. If it has no port, a free one is used. */
   readonly redirectUri: string;
-  /** Any program and any web page can send requests to the port. Only those with this `state` count. */
+  /** The value that a request must carry to be accepted, because any program or web page can reach the port. */
   readonly state: string;
   readonly waitMs: number;
 }
 
 /**
- * Lets the user log in with a browser on this machine: the authorization code flow with PKCE (RFC 8252).
- * @returns the identity token. @throws Rejection `forbidden`, `conflict`; Fault `providerUnreachable`
+ * Lets the user log in with a browser on this machine, using the authorization code flow with PKCE (RFC 8252).
+ * @returns the identity token
+ * @throws Rejection `forbidden`, `conflict`; Fault `providerUnreachable`
  */
 export async function logInWithBrowser(
   dependencies: BrowserLoginDependencies,
@@ -60,8 +61,11 @@ export async function logInWithBrowser(
 }
 
 /**
- * A pushed request (RFC 9126) expires within a minute or so, which is short for an address that is copied by hand. So it
- * is used only where it is demanded. Keycloak does that for single clients, which only its refusal shows.
+ * Shows the user the provider's address, and waits until the provider redirects the browser back.
+ *
+ * A pushed request (RFC 9126) expires within about a minute, which is short for an address that is copied by hand. The
+ * request is therefore pushed only if the provider requires it. Keycloak can require it for a single client, and
+ * reveals that only by refusing the ordinary request.
  * @returns the fields of the provider's redirect
  */
 async function authorize(
@@ -86,9 +90,9 @@ async function authorize(
   return await nextRedirect();
 }
 
-/** Receives the browser on loopback when an identity provider sends it back. */
+/** A server on loopback that receives the browser's request when an identity provider redirects it back. */
 class RedirectListener {
-  /** The redirect URI with its port, and otherwise unchanged: providers compare it as text. */
+  /** The redirect URI with its port. The rest is unchanged, because providers compare the URI as text. */
   readonly uri: string;
   readonly expiresAt: string;
   readonly #server: Server;
@@ -130,7 +134,7 @@ class RedirectListener {
     return new RedirectListener(server, options);
   }
 
-  /** The query of the redirect; null when the time is over. */
+  /** Waits for the next redirect and returns its query, or null if the login has timed out. */
   async next(): Promise<Form | null> {
     return this.#isExpired ? null : await this.#redirect.promise;
   }
@@ -142,7 +146,10 @@ class RedirectListener {
     this.#redirect = Promise.withResolvers();
   }
 
-  /** The page does not claim success, because the cluster has yet to accept the identity. */
+  /**
+   * Answers the waiting browser and stops listening. The page does not claim success, because the cluster has yet to
+   * accept the identity.
+   */
   async close(): Promise<void> {
     clearTimeout(this.#timer);
     const response = this.#held;

@@ -5,11 +5,14 @@ import { createProofKey, type Form, type OAuthClient, type Prompt } from '../../
 import { isRefusal, loginFailed, loginTimedOut, ProviderRefusal } from '../../../platform/oauth/provider-request.ts';
 
 const GRANT_TYPE = 'urn:ietf:params:oauth:grant-type:device_code';
-/** The default interval, and what `slow_down` adds to it (RFC 8628, 3.5). */
+/** The default time between polls, and the time that `slow_down` adds to it (RFC 8628, 3.5). */
 const INTERVAL_MS = 5000;
-/** So many polls in a row may fail before the login does. */
+/** The number of consecutive polls that may fail without failing the login. */
 const FAILED_POLLS = 3;
-/** How providers refuse a client that may not use this flow. Google uses the last for a client of another type. */
+/**
+ * The errors with which providers refuse a client that may not use this flow. Google answers `invalid_client` to a
+ * client of another type.
+ */
 const WRONG_CLIENT = new Set(['unauthorized_client', 'unsupported_grant_type', 'invalid_client']);
 
 const milliseconds = z.coerce
@@ -36,8 +39,9 @@ interface DeviceLoginDependencies {
 }
 
 /**
- * Lets the user log in with a code, in a browser on any machine (RFC 8628).
- * @returns the identity token. @throws Rejection `forbidden`; Fault `providerUnreachable`
+ * Lets the user log in by entering a code in a browser on any machine (RFC 8628).
+ * @returns the identity token
+ * @throws Rejection `forbidden`; Fault `providerUnreachable`
  */
 export async function logInWithDevice(dependencies: DeviceLoginDependencies, endpoint: string): Promise<string> {
   const { client, show } = dependencies;
@@ -53,7 +57,10 @@ export async function logInWithDevice(dependencies: DeviceLoginDependencies, end
   return await client.identityTokenOf(await pollForTokens(dependencies, device, waitMs));
 }
 
-/** PKCE is no part of this flow, so it is used only where it is demanded, as by a Keycloak client that enforces it. */
+/**
+ * Requests a device code. PKCE is not part of this flow, so it is added only if the provider refuses the request
+ * without it, as Keycloak does for a client that enforces PKCE.
+ */
 async function authorizeDevice(client: OAuthClient, endpoint: string): Promise<Device> {
   const { scope } = client;
   try {
@@ -76,10 +83,11 @@ async function pollForTokens({ client, sleep }: DeviceLoginDependencies, device:
     try {
       return await client.requestTokens(grant);
     } catch (error) {
-      failures = error instanceof Fault ? failures + 1 : 0;
+      const isFault = error instanceof Fault;
+      failures = isFault ? failures + 1 : 0;
+      const mayPollAgain = isFault ? failures <= FAILED_POLLS : isRefusal(error, 'authorization_pending');
       if (isRefusal(error, 'slow_down')) intervalMs += INTERVAL_MS;
-      else if (error instanceof Fault ? failures > FAILED_POLLS : !isRefusal(error, 'authorization_pending'))
-        throw error;
+      else if (!mayPollAgain) throw error;
     }
   }
   throw loginTimedOut(client.provider.name);

@@ -28,7 +28,7 @@ const LOGOUT_MS = 5000;
 
 type LoginOptions = OptionsOf<typeof LOGIN>;
 
-/** Exchanges an identity token and stores the result for later commands. */
+/** Exchanges an identity token for a token of the cluster, and stores that token for later commands. */
 export const login: Action<typeof LOGIN> = async (context, _, options) => {
   const { env, print } = context;
   const urls = nodeAddresses(context, options);
@@ -59,7 +59,8 @@ async function exchange({ print }: ActionContext, client: QuorateClient, token: 
   try {
     return await client.call('POST /v1/tokens/exchange', { body: { token }, repeat: 'always' });
   } catch (error) {
-    // No rule matches. Often the provider has left out the claim, such as `groups`, which the user cannot see.
+    // No rule matches the token. Often the provider has omitted a claim such as `groups`, which the user cannot see, so
+    // the claims are listed.
     if (error instanceof ApiError && error.code === 'forbidden') await print({ note: describeClaims(token) });
     throw error;
   }
@@ -69,11 +70,12 @@ function describeClaims(token: string): string | undefined {
   try {
     return `the identity token has the claims ${plain(Object.keys(decodeJwt(token)).toSorted().join(', '))}`;
   } catch {
+    // The token is not a readable JWT. The caller still reports the refusal itself.
     return undefined;
   }
 }
 
-/** The identity token of a pipeline or workload; null if the user has to log in. */
+/** Returns the identity token of a pipeline or workload, or null if the user has to log in interactively. */
 async function findIdentityToken(
   { env, stdin }: CommandContext,
   { identityTokenFile, audience, provider, flow }: LoginOptions,
@@ -84,7 +86,10 @@ async function findIdentityToken(
   return given === '' ? await requestGitHubToken(env, audience) : given;
 }
 
-/** GitHub gives jobs with the permission `id-token: write` an address for identity tokens. Null outside such a job. */
+/**
+ * Requests an identity token from the address that GitHub gives to jobs with the permission `id-token: write`. Returns
+ * null outside such a job.
+ */
 async function requestGitHubToken(env: CommandContext['env'], audience: string): Promise<string | null> {
   const { ACTIONS_ID_TOKEN_REQUEST_URL: address = '', ACTIONS_ID_TOKEN_REQUEST_TOKEN: bearer = '' } = env;
   if (address === '' || bearer === '') return null;
@@ -114,7 +119,8 @@ async function chooseProvider(client: QuorateClient, options: LoginOptions): Pro
 
 /**
  * Lets the user log in at the provider. The device flow is the default, because it also works over SSH.
- * @returns the identity token. @throws Rejection; Fault `providerUnreachable`
+ * @returns the identity token
+ * @throws Rejection; Fault `providerUnreachable`
  */
 export async function logInInteractively(
   context: ActionContext,
@@ -129,7 +135,8 @@ export async function logInInteractively(
     throw new Rejection('notSupported', `the identity provider ${provider.name} does not offer the ${flow} flow`);
   }
   const dependencies = { client, sleep, show: (prompt: Prompt) => showPrompt(context, prompt) };
-  return await (flow === 'device' ? logInWithDevice : logInWithBrowser)(dependencies, endpoint);
+  const logIn = flow === 'device' ? logInWithDevice : logInWithBrowser;
+  return await logIn(dependencies, endpoint);
 }
 
 async function showPrompt(context: ActionContext, prompt: Prompt): Promise<void> {
@@ -139,7 +146,7 @@ async function showPrompt(context: ActionContext, prompt: Prompt): Promise<void>
   if (code === undefined) openBrowser(context, url);
 }
 
-/** A failure is ignored, because the address was printed. */
+/** Tries to open the address in a browser. A failure is ignored, because the address has been printed. */
 function openBrowser({ env, stderr }: ActionContext, url: string): void {
   const usual = process.platform === 'darwin' ? 'open' : 'xdg-open';
   const program = env['BROWSER'] ?? (stderr.isTerminal ? usual : '');
@@ -162,7 +169,7 @@ export const logout: Action<typeof LOGOUT> = async (context, _, options) => {
   return { value: { loggedOut }, text: loggedOut ? 'logged out' : 'you were not logged in' };
 };
 
-/** @returns why the token is still valid */
+/** Revokes the token of a login. Returns the reason if that fails, and null if the token is no longer valid. */
 async function revoke({ urls, token }: Login): Promise<string | null> {
   // Logging out must not wait for an unreachable cluster.
   const timeouts = { unreachableMs: 0, busyMs: LOGOUT_MS, answerTimeoutMs: LOGOUT_MS };

@@ -9,6 +9,7 @@ import type { Result } from '../../terminal/result.ts';
 import { resolveDataDir } from '../node/recover.ts';
 import type { TOKEN } from './access-commands.ts';
 
+/** Creates an admin token without using another one. The request is signed with the key from the node's data folder. */
 export async function recoverToken(
   context: CommandContext,
   options: OptionsOf<typeof TOKEN.subcommands.recover>,

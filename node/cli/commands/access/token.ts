@@ -33,7 +33,7 @@ const PRIVILEGED_NOTE =
 const SCOPE_ALIASES: Readonly<Record<string, Scope>> = { read: 'jobs:read', submit: 'jobs:write' };
 
 export const token: Action<typeof TOKEN> = {
-  /** Only the token goes to standard output, so that a script can store it. */
+  /** Creates a token. Only the token goes to standard output, so that a script can store it. */
   async create(context, _, options) {
     const { name, ttl, uses } = options;
     if (options.join) {
@@ -64,11 +64,14 @@ export const token: Action<typeof TOKEN> = {
     return { value: created, text: created.token, note: `${created.id} replaces ${id}, which ${old}` };
   },
   revoke: revokeToken,
-  // Imported on demand, because it needs modules of the server.
+  // This action is imported on demand, because it needs modules of the server.
   recover: async (context, _, options) => (await import('./token-recover.ts')).recoverToken(context, options),
 };
 
-/** `token create --worker`. The note has the token only on a terminal, because the standard error of scripts is logged. */
+/**
+ * Implements `token create --worker`. The note contains the token only on a terminal, because the standard error of a
+ * script is often logged.
+ */
 async function createPoolToken(context: CommandContext, options: CreateOptions): Promise<Result> {
   const { name, ttl, uses, project: projects, pool: [pool, ...more] = [] } = options;
   if (pool === undefined || more.length > 0) throw new UsageError('a worker is in exactly one pool', 'use --pool once');
@@ -88,12 +91,12 @@ async function createPoolToken(context: CommandContext, options: CreateOptions):
   return { value: { ...created, command: `${start} ${created.token}` }, text: created.token, note: note.join('\n') };
 }
 
-/** A tag without a value becomes a label with the value `yes`. */
+/** Returns the terms of a token for gitlab-runner. A tag without a value becomes a label with the value `yes`. */
 function readRunnerTerms({ tag = [], pool = [], maxJobs, wait }: CreateOptions) {
   if (pool.length > 1) throw new UsageError('a runner can be in only one pool', 'use --pool once');
   const labels = [...tag, ...pool.map((name) => `pool=${name}`)].map((text) => {
-    const at = text.indexOf('=');
-    return at === -1 ? [text, 'yes'] : [text.slice(0, at), text.slice(at + 1)];
+    const equals = text.indexOf('=');
+    return equals === -1 ? [text, 'yes'] : [text.slice(0, equals), text.slice(equals + 1)];
   });
   return {
     protocol: 'gitlab' as const,
@@ -103,7 +106,7 @@ function readRunnerTerms({ tag = [], pool = [], maxJobs, wait }: CreateOptions) 
   };
 }
 
-/** With `--project` the permissions apply to these projects, otherwise to the whole cluster. */
+/** Returns the permissions of a new token. They apply to the projects of `--project`, or else to the whole cluster. */
 function readPermissions({ project, role, scope = [], ...options }: CreateOptions) {
   if (options.tag !== undefined || options.maxJobs !== undefined || options.wait !== undefined)
     throw new UsageError('--tag, --max-jobs and --wait apply only to runner tokens', 'add --gitlab-runner');
@@ -138,7 +141,10 @@ function limitsIn({ queue, maxPriority, isolation, image, secret, pool, access }
   });
 }
 
-/** @param roles the valid roles */
+/**
+ * Returns the scopes of the role together with the scopes in `more`.
+ * @param roles the valid roles, with their scopes
+ */
 function scopesWithRole(
   role: string | undefined,
   more: readonly string[],
@@ -147,7 +153,8 @@ function scopesWithRole(
   if (role === undefined) return checkScopes(more);
   const own = Object.hasOwn(roles, role) ? roles[role] : undefined;
   if (own !== undefined) return more.length === 0 ? own : [...new Set([...own, ...checkScopes(more)])];
-  const [inCluster, inProjects] = [CLUSTER_ROLES, ROLES].map((some) => Object.keys(some).join(', '));
+  const inCluster = Object.keys(CLUSTER_ROLES).join(', ');
+  const inProjects = Object.keys(ROLES).join(', ');
   const where = roles === ROLES ? 'in projects' : 'in the whole cluster';
   throw new UsageError(
     `unknown role ${role} ${where}`,
@@ -193,7 +200,7 @@ export const auth: Action<typeof AUTH> = {
     const [scope = action as Scope] = Object.hasOwn(SCOPE_ALIASES, action)
       ? [SCOPE_ALIASES[action]]
       : checkScopes([action]);
-    const { project, allowed } = await checkScope(connect(context, options), scope, given);
+    const { project, allowed } = await askPermission(connect(context, options), scope, given);
     const where = project === undefined ? 'in the whole cluster' : `in project ${project}`;
     return {
       value: { scope, project: project ?? null, allowed },
@@ -203,8 +210,11 @@ export const auth: Action<typeof AUTH> = {
   },
 };
 
-/** Without a project, a token for one project is checked there, because its requests go there. */
-async function checkScope(client: QuorateClient, scope: Scope, project: string | undefined) {
+/**
+ * Asks the cluster whether the caller's token has the scope. If no project is given, a token for a single project is
+ * checked in that project, because its requests go there.
+ */
+async function askPermission(client: QuorateClient, scope: Scope, project: string | undefined) {
   const { allowed, defaultProject } = await client.call('GET /v1/tokens/can-i', { query: { scope, project } });
   if (allowed || project !== undefined || defaultProject === undefined || !isProjectScope(scope))
     return { project, allowed };

@@ -40,6 +40,7 @@ async function write(client: QuorateClient, part: string): Promise<DownloadedSta
   return written;
 }
 
+/** Returns the result that describes a backup file. */
 export function fileResult(
   file: string,
   { head, records, bytes }: Omit<DownloadedState, 'sha256'>,

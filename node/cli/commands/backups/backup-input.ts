@@ -21,7 +21,11 @@ interface PassphraseOptions {
   readonly passphraseFile?: string;
 }
 
-/** Null if none is given. One newline at the end of a file is not part of it. @throws UsageError */
+/**
+ * Returns the passphrase from the file or the environment, or null if none is given. One newline at the end of a file
+ * is not part of the passphrase.
+ * @throws UsageError
+ */
 export async function readPassphrase(
   { env, stdin }: CommandContext,
   { passphraseFile }: PassphraseOptions,
@@ -35,7 +39,11 @@ export async function readPassphrase(
   return passphrase ?? null;
 }
 
-/** For new backups, whose readers can try passphrases without a limit. @throws UsageError */
+/**
+ * Reads the passphrase for a new backup. A minimum length is required, because anyone who can read the backup can try
+ * any number of passphrases.
+ * @throws UsageError
+ */
 export async function readNewPassphrase(context: CommandContext, options: PassphraseOptions): Promise<string | null> {
   const given = await readPassphrase(context, options);
   const passphrase = given === null || options.passphraseFile === undefined ? given : withoutBlankLastLines(given);
@@ -44,13 +52,16 @@ export async function readNewPassphrase(context: CommandContext, options: Passph
   throw new UsageError(`the passphrase must have at least ${SHORTEST_PASSPHRASE} characters`, next);
 }
 
-/** Spaces at the end of the last line with text stay, as in `$(cat FILE)`. */
+/** Removes the blank lines at the end of a text. Trailing spaces of the last other line stay, as in `$(cat FILE)`. */
 function withoutBlankLastLines(text: string): string {
   const visible = text.trimEnd();
   return visible + text.slice(visible.length).replace(/[\r\n].*/s, '');
 }
 
-/** Up to version 0.3, blank last lines were part of the passphrase. The file may have lost one since. */
+/**
+ * Decrypts the keys, trying the passphrase with each plausible ending. Up to version 0.3, blank last lines were part of
+ * the passphrase, and the file may have lost such a line since.
+ */
 async function openWithAnyEnding(keys: string, given: string): Promise<readonly string[]> {
   const bare = withoutBlankLastLines(given);
   let refusal: unknown;
@@ -65,7 +76,10 @@ async function openWithAnyEnding(keys: string, given: string): Promise<readonly 
   throw refusal;
 }
 
-/** @throws Rejection `forbidden`, `notFound` */
+/**
+ * Decrypts the keys that a backup stores for its secrets.
+ * @throws Rejection `forbidden`, `notFound`
+ */
 export async function openBackupKeys({ id, keys }: Backup, passphrase: string): Promise<readonly string[]> {
   if (keys !== null) return await openWithAnyEnding(keys, passphrase);
   throw new Rejection(
@@ -74,7 +88,7 @@ export async function openBackupKeys({ id, keys }: Backup, passphrase: string): 
   );
 }
 
-/** As `findBackups`, with advice if a backup is damaged. */
+/** Returns the result of `findBackups`, and adds advice to the error if a backup is damaged. */
 export async function chooseBackups(target: Target, choice: BackupChoice): Promise<readonly [Backup, ...Backup[]]> {
   // Another backup does not help if the target itself is damaged.
   await expectRepository(target);
@@ -91,7 +105,7 @@ export function suggestOtherFile(error: unknown): never {
   throw withAdvice(error, 'Use another backup, or make a new one with quorate backup FILE');
 }
 
-/** Adds the advice to an error that reports damage. Other errors are returned unchanged. */
+/** Returns the error with the advice added if it reports damage, and unchanged otherwise. */
 export function withAdvice(error: unknown, advice: string): unknown {
   if (!(error instanceof Fault) || error.code !== 'corrupt') return error;
   return new Fault('corrupt', `${error.message}. ${advice}`, { cause: error });
@@ -101,7 +115,10 @@ export function isUrl(target: string): boolean {
   return /^\w+:\/\//.test(target);
 }
 
-/** Whether the operand names a single backup file, and not a target. @throws UsageError for the flags of targets */
+/**
+ * Returns whether the operand names a single backup file rather than a target of full backups.
+ * @throws UsageError if a file is combined with a flag that applies only to targets
+ */
 export async function isBackupFile(operand: string, options: PassphraseOptions & BackupChoice): Promise<boolean> {
   if (isUrl(operand)) return false;
   const found = await stat(operand).catch((error: unknown) => {
@@ -115,7 +132,7 @@ export async function isBackupFile(operand: string, options: PassphraseOptions &
   );
 }
 
-/** The field of a result that names further clusters with backups in its target, if there are any. */
+/** Returns the field of a result that names the other clusters with backups in the target, if there are any. */
 export function otherClusters(others: readonly Backup[]): { readonly otherClusters?: readonly string[] } {
   return others.length === 0 ? {} : { otherClusters: others.map(({ clusterId }) => clusterId) };
 }

@@ -21,6 +21,7 @@ type Options = OptionsOf<(typeof BACKUP)['subcommands']['schedule']>;
 const POLL = { minMs: 100, maxMs: 2000 };
 const SET_FLAGS = ['cron', 'timeZone', 'keep', 'passphraseFile', 'memberCredentials', 'detach'] as const;
 
+/** Implements `quorate backup schedule`. Returns null if no action is given. */
 export async function backupSchedule(
   context: ActionContext,
   { action, target }: { readonly action: 'set' | 'show' | 'delete' | undefined; readonly target: string | undefined },
@@ -65,6 +66,7 @@ function credentialsFor(target: string, env: NodeJS.ProcessEnv, options: Options
   return undefined;
 }
 
+/** Polls the schedule until its first backup has succeeded or failed. */
 async function firstResult(client: QuorateClient, signal: AbortSignal): Promise<BackupScheduleView> {
   for (let polls = 0; ; polls += 1) {
     await sleep(backoffMs(polls, POLL), { signal });

@@ -117,7 +117,7 @@ export const backup: Action<typeof BACKUP> = {
       try {
         views.push(toBackupView(await readManifest(target, id)));
       } catch (error) {
-        // It was deleted meanwhile.
+        // The backup was deleted after it had been listed.
         if (error instanceof Rejection && error.code === 'notFound') continue;
         if (!(error instanceof Rejection || error instanceof Fault)) throw error;
         exitCode = await reportError(context.stderr, withAdvice(error, 'Use another backup'), context);
@@ -147,11 +147,9 @@ export const backup: Action<typeof BACKUP> = {
         ? ''
         : `\nThe last backups of other clusters are intact too; their passphrases were not checked: ${clustersOf(others)}.`;
     const isChecked = passphrase !== null;
-    const about = isChecked
-      ? ', and the passphrase is correct'
-      : found.keys === null
-        ? ''
-        : '; the passphrase was not checked';
+    let about = '';
+    if (isChecked) about = ', and the passphrase is correct';
+    else if (found.keys !== null) about = '; the passphrase was not checked';
     const missing = (await readMissing(target, found)).map(formatName);
     return {
       value: {
@@ -166,7 +164,10 @@ export const backup: Action<typeof BACKUP> = {
   },
 };
 
-/** In earlier versions, `quorate backup list` wrote a file with that name. */
+/**
+ * Returns the error for a subcommand without its operands. In earlier versions, `quorate backup list` wrote a file
+ * named `list`, so the error says how to do that now.
+ */
 function lacksOperands(subcommand: string, operands: string): UsageError {
   const next = `to write a backup to a file with that name: quorate backup ./${subcommand}`;
   return new UsageError(`quorate backup ${subcommand} needs ${operands}`, next);

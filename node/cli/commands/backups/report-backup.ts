@@ -7,7 +7,7 @@ import { plain } from '../../terminal/plain-text.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 
 const REPORT_MS = 10_000;
-/** The backup may have failed because the cluster is unreachable. */
+/** The timeout for reporting a failure. It is short, because the cause may be that the cluster is unreachable. */
 const FAILURE_REPORT_MS = 2000;
 
 interface Outcome {
@@ -28,11 +28,12 @@ export async function reported<Made>(
     await client.call('POST /v1/cluster/backup-results', { body, repeat: 'always', signal: AbortSignal.timeout(ms) });
   };
   const made = await make().catch(async (error: unknown) => {
+    // A failure of the report must not hide the error of the backup.
     await report({ error: errorMessage(error) }, FAILURE_REPORT_MS).catch(() => {});
     throw error;
   });
   await report(outcomeOf(made), REPORT_MS).catch(async (error: unknown) => {
-    // Clusters below level 3 keep no such record.
+    // Clusters below level 3 do not record the results of backups.
     if (error instanceof ApiError && (error.status === 404 || error.code === 'needsUpgrade')) return;
     const why = plain(errorMessage(error));
     await context.print({

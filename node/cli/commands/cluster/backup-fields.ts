@@ -4,7 +4,7 @@ import { plain } from '../../terminal/plain-text.ts';
 
 type Field = readonly [string, string];
 
-/** The lines of `cluster status`. A failure is shown until a later backup has succeeded. */
+/** Returns the lines about backups in `cluster status`. A failure is shown until a later backup has succeeded. */
 export function backupFields({ lastSuccess, lastFailure, schedule }: BackupsView): readonly Field[] {
   const scope = lastSuccess?.scope === 'state' ? ' (without content)' : '';
   const last = lastSuccess === null ? 'none' : `${ageOf(lastSuccess.at)} to ${plain(lastSuccess.target)}${scope}`;

@@ -88,7 +88,9 @@ Anyone who had the old key and a copy of the state still knows the secrets in it
   },
 };
 
-/** Only the command goes to standard output, so that a script can run it. */
+/**
+ * Creates the join command for a new machine. Only the command goes to standard output, so that a script can run it.
+ */
 async function invite({ print }: ActionContext, client: QuorateClient, ttl: string | undefined): Promise<Result> {
   const invitation = await client.cluster.invite(omitUndefined({ ttl }));
   await print({ note: `Run this on the new machine before ${invitation.expiresAt}; it is valid for one node:` });
@@ -100,15 +102,18 @@ It joins as a learner, and is promoted once it has caught up and a voter is need
   };
 }
 
-/** Scripts read the columns by position, so only a terminal gets names and short ids. */
+/**
+ * Returns the result that shows the cluster. Scripts read the columns by position, so only a terminal gets names and
+ * short ids.
+ */
 async function clusterResult(
   { stdout, format }: ActionContext,
   client: QuorateClient,
   view: ClusterView,
 ): Promise<Result> {
   if (!stdout.isTerminal || format === 'json') return { value: view, text: () => describeCluster(view, null) };
-  // The command has succeeded, also if the names cannot be read.
   const read = { consistency: 'stale', signal: AbortSignal.timeout(NAMES_MS) } as const;
+  // The command has already succeeded, so the result is shown without names if they cannot be read.
   const names = await readMachineNames(client, read).catch(() => undefined);
   return { text: (columns) => describeCluster(view, columns, names) };
 }
@@ -117,7 +122,10 @@ const NAMES_MS = 2000;
 const HEADING = ['ID', 'ROLE', '', 'HEALTH', 'COMMITTED', 'APPLIED', 'LAG', 'SEEN', 'VERSION', 'HTTP', 'ADDRESSES'];
 const OPTIONAL = ['ADDRESSES', 'COMMITTED', 'APPLIED', 'VERSION', 'HTTP', 'SEEN', 'LAG'];
 
-/** @param columns of the terminal; null for no limit */
+/**
+ * Formats the settings, members and warnings of the cluster.
+ * @param columns the width of the terminal, or null for no limit
+ */
 function describeCluster(
   view: ClusterView,
   columns: number | null,
@@ -156,7 +164,7 @@ function describeCluster(
   return [head, rows, ...(warningLines === '' ? [] : [warningLines])].join('\n\n');
 }
 
-/** What is left to do after the members were upgraded. */
+/** Describes what is left to do to finish an upgrade. */
 function upgradeText({ tooOld, at }: NonNullable<ClusterView['upgrade']>): string {
   if (tooOld.length > 0) return `not finished: ${formatCount(tooOld.length, 'member')} to upgrade`;
   const when = at === null ? '' : `, or automatically at ${at}`;
@@ -190,7 +198,7 @@ function noteOf({ id, wish }: MemberView, leader: string | null): string {
   return [...(id === leader ? ['leader'] : []), ...(wish === null ? [] : [notes[wish]])].join(', ');
 }
 
-/** Distinguishes members that were not asked from those that did not answer. */
+/** Formats a number that a member has not reported as `?`. */
 function numberOrUnknown(value: number | null): string {
   return value === null ? '?' : String(value);
 }

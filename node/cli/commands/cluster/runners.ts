@@ -27,7 +27,7 @@ const ANSWER_MS = 5_000;
 export const runners: Action<typeof RUNNERS> = async (context, _, { pool, ...options }) => {
   const client = connect(context, options);
   const all = pool === undefined ? await client.runners.list() : await listPool(client, pool);
-  // Scripts read the columns by position, so only a terminal gets one for the name.
+  // Scripts read the columns by position, so only a terminal gets a column for the name.
   if (context.stdout.isTerminal) {
     const rowOf = (one: RunnerView) => [one.id, runnerName(one) ?? '', ...runnerRow(one).slice(1)];
     return listResult(all, { heading: HEADING.toSpliced(1, 0, 'NAME'), rowOf, optional: OPTIONAL });
@@ -77,23 +77,23 @@ async function waitForJobs(
   let runner = first;
   while (runner.state === 'draining' && runner.running.length > 0 && performance.now() < endsAt) {
     await sleep(Math.min(POLL_MS, endsAt - performance.now()), { signal });
-    const patience = AbortSignal.timeout(ANSWER_MS);
+    const answerTimeout = AbortSignal.timeout(ANSWER_MS);
     try {
-      const read = { signal: AbortSignal.any([signal, patience]) };
+      const read = { signal: AbortSignal.any([signal, answerTimeout]) };
       const isWorker = first.worker !== undefined;
       const all = isWorker
         ? (await client.runners.page({ id: first.id }, read)).items
         : await client.runners.list(read);
-      // A drained worker leaves. Any other runner that was removed has lost its attempts.
+      // A worker leaves once it is drained. Any other runner that is missing was removed, and has lost its attempts.
       runner = all.find(({ id }) => id === first.id) ?? {
         ...runner,
         state: isWorker ? 'draining' : 'lost',
         running: [],
       };
     } catch (error) {
-      // Nodes are often restarted while others drain.
+      // Nodes are often restarted while others drain, so temporary failures do not end the wait.
       const isTemporary = error instanceof UnreachableError || (error instanceof ApiError && error.retryable);
-      if (!patience.aborted && !isTemporary) throw error;
+      if (!answerTimeout.aborted && !isTemporary) throw error;
     }
   }
   return runner;
@@ -107,13 +107,13 @@ export const undrain: Action<typeof UNDRAIN> = async (context, { id }, options) 
 function runnerResult(runner: RunnerView): Result {
   const name = `${shortId(runner.id)} ${plain(runnerName(runner) ?? '')}`.trim();
   const state = `${runner.state}, ${formatCount(runner.running.length, 'job')} running`;
-  const outlook =
+  const exitNote =
     runner.worker !== undefined && runner.state === 'draining'
       ? '; the worker exits once it is idle\nThe service quorate-worker does not start until you remove /var/lib/quorate-worker/drained'
       : '';
   return {
     value: runner,
-    text: (columns) => (columns === null ? `${runner.id} ${state}` : `${name} ${state}${outlook}`),
+    text: (columns) => (columns === null ? `${runner.id} ${state}` : `${name} ${state}${exitNote}`),
   };
 }
 

@@ -26,8 +26,9 @@ import { plain } from '../../terminal/plain-text.ts';
 import { fields, table } from '../../terminal/table.ts';
 import type { STORAGE } from './content-commands.ts';
 
-/** Rows of each table, besides the limits with a warning. */
+/** The most rows in the tables of projects. Limits with a warning are shown in addition. */
 const PROJECT_ROWS = 40;
+/** The most rows in the table of the other limits. Limits with a warning are shown in addition. */
 const CLUSTER_ROWS = 6;
 
 const SHARED_WITH_BACKUPS =
@@ -100,7 +101,10 @@ function bucketSummary({ bytes: onDisks }: StorageView, { usage, details }: Buck
   ]);
 }
 
-/** With a bucket, the disks have only what is new or was used lately. */
+/**
+ * Returns the usage by project. If there is a bucket, its figures are used, because the disks then hold only new and
+ * recently used content.
+ */
 function shownProjects({ bucket, projects }: StorageView): StorageView['projects'] {
   return bucket === undefined ? projects : (bucket.usage?.projects ?? []);
 }
@@ -129,7 +133,10 @@ function memberTable({ members }: StorageView, columns: number | null): string {
   return table(['MEMBER', 'STORED', 'KEPT', 'CAPACITY', ...notes], rows, columns);
 }
 
-/** The members of a cluster with a bucket. Their disks keep nothing that the bucket has. */
+/**
+ * Formats the members of a cluster with a bucket. There is no column KEPT, because the disks need not keep anything
+ * that the bucket has.
+ */
 function cacheTable({ members }: StorageView, columns: number | null): string {
   if (members.length === 0) return '';
   const rows = members.map((member) => [

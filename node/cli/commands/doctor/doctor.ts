@@ -43,6 +43,7 @@ import type { BundleOptions, DOCTOR } from './doctor-commands.ts';
 
 type Examined = Omit<SecretSources, 'env'> & { readonly diagnosis: Diagnosis };
 
+/** The findings of `quorate doctor`, and their numbers by status. */
 export interface Report {
   readonly problems: number;
   readonly warnings: number;
@@ -121,7 +122,7 @@ async function examine(
   return { note: `Wrote ${bundle}. It has host names, addresses and paths, so read it before you share it.`, exitCode };
 }
 
-/** A bundle has the findings of all, and the files and settings of the first. */
+/** Diagnoses the installed services. A bundle gets the findings of all, and the files and settings of the first. */
 async function examineServices(
   context: ActionContext,
   services: readonly InstalledService[],
@@ -143,14 +144,21 @@ async function examineServices(
   return { diagnosis: { ...findings, facts, client }, dataDir, settings, given };
 }
 
-/** Settings that a node would refuse are a finding, so that a bundle can be made of them. */
+/**
+ * Returns the error if it means that the settings are invalid, and throws it otherwise. Invalid settings become a
+ * finding, so that a bundle can still be made.
+ */
 function asInvalid(error: unknown): Error {
   if (error instanceof UsageError || error instanceof Fault) return error;
   throw error;
 }
 
-/** @throws UsageError if an address or the token is malformed */
+/**
+ * Returns the access to the cluster that the flags or the environment name.
+ * @throws UsageError if an address or the token is malformed
+ */
 function accessFromFlags(context: ActionContext, options: ConnectionOptions): ClusterAccess {
+  // This client is created only to validate the addresses and the token.
   connect(context, { ...options, json: true });
   return {
     urls: nodeAddresses(context, options).map(baseUrl),
@@ -161,8 +169,9 @@ function accessFromFlags(context: ActionContext, options: ConnectionOptions): Cl
 }
 
 /**
- * The cluster that the user names, or else that of the running node. The admin token of the data folder goes only to
- * that node. @returns a string if there is neither
+ * Returns the access to the cluster that the user names, or else to that of the running node. The admin token in the
+ * data folder is sent only to that node.
+ * @returns the access, or the reason why the cluster cannot be checked
  */
 async function accessFromNode(
   context: ActionContext,
@@ -171,25 +180,28 @@ async function accessFromNode(
 ): Promise<ClusterAccess | string> {
   const { env } = context;
   if (options.url !== undefined || env['QUORATE_URL']) return accessFromFlags(context, options);
+  // A node whose file is unreadable has no known address, and is treated as not running.
   const file = processUsing(dataDir) === null ? null : await readNodeFile(dataDir).catch(() => null);
   const address = file && parseAddress(file.http);
   if (address === null) return 'no node runs in the data folder; --url names a cluster';
   const own = `http://${formatAddress(fromHere(address))}`;
   if (isProxied(own, env)) return `a proxy would see the token; add ${address.host} to no_proxy, or use --url`;
-  // Without `json`, a client warns about plain HTTP, which does not leave this machine here.
+  // `json` suppresses the client's warning about plain HTTP, because these requests do not leave the machine.
   const local: ConnectionOptions = { ...options, url: [own], json: true };
   if (options.token !== undefined || env['QUORATE_TOKEN']) return accessFromFlags(context, local);
+  // If the admin token is unreadable, the checks run without a token.
   const token = findLogin(env, [own]) ?? (await readSecret(dataDir, 'admin.token').catch(() => null))?.trim();
   return { ...accessFromFlags(context, token === undefined ? local : { ...local, token }), isTokenGuessed: true };
 }
 
-/** Whether the cluster of QUORATE_URL is not expected to answer, because this node will create or serve it. */
+/** Returns whether the cluster of QUORATE_URL cannot answer yet, because this node will create or serve it. */
 async function awaitsFirstStart(
   context: ActionContext,
   options: ConnectionOptions,
   config: NodeConfig,
 ): Promise<boolean> {
   if (options.url !== undefined || !context.env['QUORATE_URL']) return false;
+  // The checks of the machine report an unreadable data folder. Here it counts as one without a cluster.
   const format = await readStoredFormat(config.dataDir).catch(() => null);
   if ((format?.clusterId ?? null) !== null) return false;
   const isOwn = (url: URL): boolean =>
@@ -202,6 +214,7 @@ function isProxied(url: string, env: ActionContext['env']): boolean {
   try {
     return proxyFor(new URL(url), env) !== null;
   } catch {
+    // If the proxy settings are invalid, it is safest to assume that a proxy would see the token.
     return true;
   }
 }
@@ -219,7 +232,7 @@ function reportText({ problems, warnings, skipped, machine, cluster }: Report): 
   return [...section('This machine', machine), ...section('The cluster', cluster), summary].join('\n\n');
 }
 
-/** Checks that were skipped for one reason share a line. */
+/** Merges the checks that were skipped for the same reason into one finding. */
 function joinSkipped(findings: readonly Finding[]): readonly Finding[] {
   const groups = Map.groupBy(findings, (one) => (one.status === 'skipped' ? one.detail : one));
   return [...groups.values()].flatMap(([first, ...others]) => {

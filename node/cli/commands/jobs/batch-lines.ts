@@ -4,12 +4,12 @@ import { nameOf } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 
 const BLANK_OR_COMMENT = /^\s*(#|$)/;
-/** A directive, the start of a document, an item of a list, or a key. No line of JSON begins like this. */
+/** Matches a YAML directive, the start of a document, an item of a list, or a key. No line of JSON begins like this. */
 const YAML_START = /^\s*(%YAML|---|-|[A-Za-z]+:)(\s|$)/;
 
 /**
- * Returns the specs of a batch as lines of JSON. Lines that are JSON already are passed on as they arrive, for the node
- * to judge. YAML is read to its end first.
+ * Yields the specs of a batch as lines of JSON. Lines that are already JSON are passed on as they arrive, and the node
+ * validates them. YAML is read to its end first.
  * @param onYaml receives the number of specs, which for YAML differs from the number of lines
  * @throws UsageError; Rejection `tooLarge`
  */
@@ -52,7 +52,7 @@ function refuseLargeYaml(file: string): never {
   throw new Rejection('tooLarge', message, { limit });
 }
 
-/** Each document is a spec or a list of specs. */
+/** Parses YAML in which each document is a spec or a list of specs. */
 async function parseSpecs(text: string, file: string): Promise<readonly unknown[]> {
   const { parseDocuments, textIn } = await import('../../flags/parse-documents.ts');
   const { batchLineSchema } = await import('../../../../src/jobs/batch-line.ts');

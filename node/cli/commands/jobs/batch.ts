@@ -24,11 +24,11 @@ import { interruptedWait, waitForAll } from './wait.ts';
 
 type BatchOptions = OptionsOf<typeof BATCH>;
 
-/** Longer than any valid spec. */
+/** The longest line that is read, which is longer than any valid spec. */
 const LINE_MAX_CHARACTERS = 16 * 1024 * 1024;
 
 const NEWLINE = 0x0a;
-/** Longer lines are passed on unfinished, so that their reader can refuse them. */
+/** The size above which a line is passed on before its end has arrived, so that its reader can refuse it. */
 const LINE_MAX_BYTES = 64 * 1024 * 1024;
 /** How many errors and failures are printed one by one; the others are only counted. */
 const PRINTED_MAX = 20;
@@ -49,7 +49,7 @@ class BatchSubmission {
   #answered = 0;
   #refused = 0;
   #failed = 0;
-  /** The accepted jobs that are not known to have ended. Empty without --wait. */
+  /** The accepted jobs that are not known to have ended. The set stays empty without `--wait`. */
   readonly #unfinished = new Set<string>();
   #state: 'submitting' | 'waiting' = 'submitting';
 
@@ -86,7 +86,8 @@ class BatchSubmission {
     try {
       const written = readLines(textLines(input, file), LINE_MAX_CHARACTERS, 'ndjson');
       const given = batchLines(written, file, (specs) => (total = specs));
-      // Under a key, another job may repeat the batch, and must send the same lines.
+      // With an idempotency key, another job may repeat the batch and must send identical lines, so they cannot name
+      // the waiting job.
       const isAwaited = this.#options.wait && idempotencyKey === undefined;
       const { awaitedBy } = isAwaited ? await awaitedHere(this.#client, this.#context.env) : {};
       const lines = awaitedBy === undefined ? given : withAwaitedBy(given, awaitedBy);
@@ -146,18 +147,25 @@ class BatchSubmission {
   }
 }
 
-/** Adds the field as text, so that the node still judges each line. A field of the line itself comes later and counts. */
+/**
+ * Adds `awaitedBy` to each line without parsing it, so that the node still validates the line. The field is inserted
+ * first, so an `awaitedBy` in the line itself overrides it.
+ */
 async function* withAwaitedBy(lines: AsyncIterable<string>, job: string): AsyncGenerator<string, void> {
   for await (const line of lines) yield line.replace(/^\s*\{(?=\s*")/, () => `{"awaitedBy":${JSON.stringify(job)},`);
 }
 
-/** @param job its position in the batch, from 1 */
+/**
+ * Formats the node's refusal of one job.
+ * @param job the position of the job in the batch, starting at 1
+ */
 function describeRefusal(job: number, { code, detail }: Problem): string {
   return `quorate: job ${job}: ${plain(detail)} (${plain(code)})`;
 }
 
 /**
- * Converts a text file to validated UTF-8, in pieces of whole lines. Unlike `splitLines`, it never replaces invalid bytes.
+ * Converts a text file to validated UTF-8, in pieces of whole lines. Unlike `splitLines`, it never replaces invalid
+ * bytes.
  * @throws Rejection `invalidRequest` with the line that is not text
  */
 async function* textLines(input: AsyncIterable<Uint8Array>, file: string): AsyncGenerator<Uint8Array, void> {
@@ -169,8 +177,8 @@ async function* textLines(input: AsyncIterable<Uint8Array>, file: string): Async
     const whole = rest.length === 0 ? end : Buffer.concat([...rest, end]);
     rest = [];
     restBytes = 0;
-    const place = isUtf8(whole) ? null : findInvalidUtf8(whole);
-    if (place !== null) refuseInvalidUtf8({ ...place, line: lines + place.line }, what);
+    const invalid = isUtf8(whole) ? null : findInvalidUtf8(whole);
+    if (invalid !== null) refuseInvalidUtf8({ ...invalid, line: lines + invalid.line }, what);
     lines += countNewlines(whole);
     return whole;
   };

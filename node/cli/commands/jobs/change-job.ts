@@ -9,7 +9,7 @@ import { reportError } from '../../terminal/report-error.ts';
 import { EXIT } from '../../terminal/result.ts';
 import type { CANCEL, DELETE, RETRY } from './job-commands.ts';
 
-/** Continues after a refusal. The exit code is that of the first one. */
+/** Cancels jobs by id or by label. A refusal does not stop the others, and the first one decides the exit code. */
 export const cancel: Action<typeof CANCEL> = async (context, { id: ids }, options) => {
   const { project } = options;
   const labels = wantedLabelsOf(options.label);

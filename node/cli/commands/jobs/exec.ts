@@ -13,11 +13,11 @@ import { printReport } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import type { EXEC, SHELL } from './job-commands.ts';
 
-/** Prefers bash, which not every image has. */
+/** The command that `quorate shell` runs. It prefers bash, and falls back to sh in images without bash. */
 const SHELL_COMMAND = ['sh', '-c', 'if command -v bash >/dev/null; then exec bash; else exec sh; fi'];
 /** The values of TERM that a node accepts. */
 const TERMINAL_TYPE = /^[\w.+-]{1,64}$/;
-/** Used with --tty if there is no terminal, or if it does not know its size, like a serial line. */
+/** The size for `--tty` if there is no terminal, or if the terminal does not know its size, as on a serial line. */
 const DEFAULT_SIZE = { columns: 80, rows: 24 };
 
 export const exec: Action<typeof EXEC> = async (context, { id, command }, options) => {
@@ -31,7 +31,7 @@ export const shell: Action<typeof SHELL> = async (context, { id }, options) => {
   return execInJob(context, client, await resolveJobId(client, id), { command: SHELL_COMMAND, streams });
 };
 
-/** By default, the command gets a terminal if this program has one. */
+/** Decides how to attach the command. By default, the command gets a terminal if this program has one. */
 export function streamsOf(
   { stdin, stdout }: Pick<CommandContext, 'stdin' | 'stdout'>,
   { tty, interactive }: Pick<OptionsOf<typeof EXEC>, 'tty' | 'interactive'>,
@@ -108,10 +108,13 @@ function sizeOf({ columns, rows }: Pick<Output, 'columns' | 'rows'>): TerminalSi
   return { columns, rows };
 }
 
-/** How a program ends that writes to a pipe without a reader. */
+/** The end that a local program has when it writes to a pipe without a reader. */
 const NO_READER: ExecEnd = { exitCode: null, signal: 'SIGPIPE' };
 
-/** Ends the command when nobody reads its output any more, unless it writes none. */
+/**
+ * Copies the output of the command to the streams of this program, and returns how the command ended. If standard
+ * output is closed, the command is ended, unless it has written nothing there.
+ */
 async function showOutput({ stdout, stderr }: CommandContext, session: ExecSession): Promise<ExecEnd> {
   let hasWritten = false;
   const stopChecking = stdout.onClosed(() => hasWritten && session.close());
@@ -131,19 +134,23 @@ async function showOutput({ stdout, stderr }: CommandContext, session: ExecSessi
   }
 }
 
-/** Makes each key available as it is pressed. Returns a function that restores the terminal; an exit does so too. */
+/**
+ * Makes each key available as it is pressed. Returns a function that restores the terminal, which also happens when the
+ * process exits.
+ */
 function enterRawMode({ stdin, stdout, onExit }: CommandContext, onResize: () => void): () => void {
   const leaveRaw = (): void => void (stdin.isTTY === true && stdin.setRawMode?.(false));
   const undo = [stdout.onResize(onResize), onExit(leaveRaw), leaveRaw];
   if (stdin.isTTY === true) {
     stdin.setRawMode?.(true);
-    // In the raw mode of Node.js, the terminal still turns each line feed into two characters, which programs such as editors do not expect.
+    // In the raw mode of Node.js, the terminal still turns each line feed into two characters, which programs such as
+    // editors do not expect.
     spawnSync('stty', ['-opost'], { stdio: ['inherit', 'ignore', 'ignore'] });
   }
   return () => undo.splice(0).forEach((step) => step());
 }
 
-/** Returns a function that stops the forwarding. */
+/** Forwards standard input to the command, and returns a function that stops the forwarding. */
 function forwardInput(stdin: Input, session: ExecSession): () => void {
   const forward = (data: Buffer): void => {
     stdin.pause();

@@ -16,13 +16,13 @@ import { outputRow, printFile } from './output-files.ts';
 
 interface GroupRequest {
   readonly group: string;
-  /** The only file to get of each job. */
+  /** The only file to get from each job, or undefined for all files. */
   readonly path: string | undefined;
-  /** The folder to create, with a folder for each job that is named by its id. */
+  /** The folder to create. Each job gets a subfolder that is named after its id. */
   readonly output: string | undefined;
 }
 
-/** Like `get`, for all jobs of a group. A job whose outputs are missing is reported, and does not stop the others. */
+/** Implements `quorate get --group`. A job whose outputs are missing is reported, and does not stop the others. */
 export async function getOfGroup(
   context: ActionContext,
   client: QuorateClient,
@@ -93,7 +93,10 @@ class MissingOutputs {
     this.#context = context;
   }
 
-  /** Unfinished jobs are no error for a listing, which may be polled. */
+  /**
+   * Reports the jobs whose outputs were not kept or do not exist yet. Unfinished jobs are not an error for a listing,
+   * which may be polled.
+   */
   async reportJobs(jobs: readonly JobView[], isListing: boolean): Promise<void> {
     const found = jobs.map((job) => attemptOutputs(job));
     for (const one of found) if (one.state === 'notKept') await this.#report(one.rejection);
@@ -103,7 +106,10 @@ class MissingOutputs {
     await (isListing ? this.#context.print({ note }) : this.#report(new Rejection('wrongState', note)));
   }
 
-  /** Waits for a read of the job's outputs, and reports it if they were evicted or lost. @throws its other errors */
+  /**
+   * Waits for a read of the job's outputs. If they were evicted or lost, reports that and returns true.
+   * @throws any other error of the read
+   */
   async isGone({ id }: Outputs, reading: Promise<void>): Promise<boolean> {
     try {
       await reading;

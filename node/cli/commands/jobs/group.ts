@@ -69,7 +69,7 @@ const POLL_MS = 1_000;
 
 interface WaitOptions {
   readonly quiet: true | undefined;
-  /** On the clock of `performance.now`. */
+  /** When to stop waiting, on the clock of `performance.now`. */
   readonly endsAt: number;
   readonly signal: AbortSignal;
 }

@@ -55,7 +55,10 @@ export const hold: Action<typeof HOLD> = async (context, { command }, options) =
   }
 };
 
-/** Since these name a host, adb never starts a server of its own. An inherited ANDROID_SERIAL would name no held device. */
+/**
+ * Returns the variables that point adb at the held devices. Because they name a host, adb never starts a server of its
+ * own. An inherited ANDROID_SERIAL is replaced or removed, because it would not name a held device.
+ */
 function variablesFor(port: number, devices: readonly HeldDevice[]): CommandContext['env'] {
   const serials = devices.map(({ serial }) => serial);
   return {
@@ -67,7 +70,7 @@ function variablesFor(port: number, devices: readonly HeldDevice[]): CommandCont
   };
 }
 
-/** Returns when the job of the device has ended or is out of reach, or when `finished` aborts. */
+/** Releases the device once its job has ended or is unreachable. Returns without doing so when `finished` aborts. */
 async function releaseWhenLost(
   context: ActionContext,
   { jobs }: QuorateClient,

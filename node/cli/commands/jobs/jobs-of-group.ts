@@ -3,7 +3,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { resolveGroupId } from '../../flags/resolve-id.ts';
 
-/** The jobs of a group, in the order of their ids, which is about that of their submission. */
+/** Returns the jobs of a group in the order of their ids, which is roughly the order of their submission. */
 export async function jobsOfGroup(client: QuorateClient, group: string): Promise<readonly JobView[]> {
   const { id } = await client.groups.get(await resolveGroupId(client, group));
   return (await Array.fromAsync(client.jobs.all({ group: id }))).reverse();
@@ -13,7 +13,10 @@ export async function startedJobsOfGroup(client: QuorateClient, group: string): 
   return (await jobsOfGroup(client, group)).filter(({ attempts }) => attempts.length > 0);
 }
 
-/** Exactly one of them must be given. @throws UsageError */
+/**
+ * Checks that exactly one of a job and a group is given.
+ * @throws UsageError
+ */
 export function expectJobOrGroup(command: string, id: string | undefined, group: string | undefined): void {
   if ((id === undefined) !== (group === undefined)) return;
   const what = id === undefined ? 'a job or --group is required' : 'a job and --group are mutually exclusive';

@@ -7,20 +7,21 @@ import type { CommandContext } from '../../terminal/command-context.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT } from '../../terminal/result.ts';
 
-/** The exit codes of a shell. */
+/** The exit codes with which a shell reports that it cannot run a command. */
 const NOT_FOUND = 127;
 const NOT_EXECUTABLE = 126;
 const STANDARD_DESCRIPTORS = [0, 1, 2];
 
 interface LocalCommandOptions {
   readonly env: CommandContext['env'];
-  /** Sends TERM to the command. */
+  /** When this signal aborts, the command is sent SIGTERM. */
   readonly stop: AbortSignal;
 }
 
 /**
- * Runs a command with the streams of this program, and waits for its end also after a signal, so that it can clean up.
- * @returns its exit code, as a shell reports it
+ * Runs a command with the streams of this program. After a signal, it still waits for the command to end, so that the
+ * command can clean up.
+ * @returns the command's exit code, as a shell reports it
  */
 export async function runLocalCommand(
   context: ActionContext,

@@ -28,7 +28,10 @@ interface StartedJob {
 
 const NEWLINE = 0x0a;
 
-/** Further jobs of a group are followed when one of these has ended. Their output is kept, so nothing is lost. */
+/**
+ * The most jobs of a group that are followed at once. A further job is followed when one of them has ended. The cluster
+ * keeps its output, so nothing is lost.
+ */
 const FOLLOWED_AT_ONCE = 32;
 
 /** Copies the job's two streams to those of this program. With --json, it prints one event per line. */
@@ -118,7 +121,7 @@ function jobHeading({ id, name }: StartedJob): string {
   return `==> ${id}${name === null ? '' : ` ${plain(name)}`} <==`;
 }
 
-/** Ends the work without an error when the output is closed. */
+/** Runs the work, and aborts it without an error when standard output is closed. */
 async function untilClosed(
   stdout: Output,
   signal: AbortSignal,
@@ -143,7 +146,7 @@ async function printLog(
   options: ShowOptions,
   signal: AbortSignal,
 ): Promise<number> {
-  // The first request fails at once if no node is reachable. The later ones are repeated for a while.
+  // This first request fails at once if no node is reachable, whereas those for the log are retried for a while.
   await client.jobs.get(id, { signal });
   const chunks = client.jobs.logs(id, {
     stream: options.stdout === true ? 'stdout' : options.stderr === true ? 'stderr' : 'both',
@@ -171,7 +174,7 @@ async function printLog(
   return EXIT.done;
 }
 
-/** Each job of the group once, in the order in which they start, until the group is finished. */
+/** Yields each job of the group once, in the order in which the jobs start, until the group is finished. */
 async function* startedJobs(
   client: QuorateClient,
   group: string,

@@ -5,6 +5,7 @@ import { type Outputs, readOutput } from '../../../client/write-tree.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 
+/** Returns the entry of an output file, if the listing has one, and a stream of its bytes. */
 export async function openFile(job: Outputs, path: string, call: CallOptions) {
   const [item] = (await job.client.jobs.outputs(job.id, { path, ...job.query }, call)).items;
   return { item, bytes: await readOutput(job, item?.path === path ? item : { path }, call) };

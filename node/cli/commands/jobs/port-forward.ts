@@ -15,12 +15,13 @@ import type { PORT_FORWARD } from './job-commands.ts';
 
 const HOST = '127.0.0.1';
 const PORT_MAX = 65_535;
-/** After one of these, every further connection would fail too. */
+/** The error codes after which every further connection would fail too. */
 const LASTING_CODES: readonly string[] = ['unauthenticated', 'forbidden', 'notFound', 'notSupported', 'needsUpgrade'];
 
 export const portForward: Action<typeof PORT_FORWARD> = async (context, operands, options) => {
   const port = readPort('PORT', operands.port);
-  // With the job's number as the default, a plain process on this machine could lose its port to this command.
+  // The default is any free port. With the job's own port number, this command could take the port away from a job that
+  // runs as a plain process on this machine.
   const localPort = options.localPort === undefined ? 0 : readPort('--local-port', options.localPort);
   const client = connect(context, options);
   const job = await client.jobs.get(await resolveJobId(client, operands.id));
@@ -32,11 +33,14 @@ export const portForward: Action<typeof PORT_FORWARD> = async (context, operands
 interface Forwarding {
   readonly id: string;
   readonly port: number;
-  /** 0: any free one. */
+  /** The port to listen on, or 0 for any free port. */
   readonly localPort: number;
 }
 
-/** Makes no connection by itself, because some servers, such as debuggers, accept only one. */
+/**
+ * Relays local connections to the port of the job until the job ends. It makes no test connection, because some
+ * servers, such as debuggers, accept only one.
+ */
 async function forward(
   context: ActionContext,
   { jobs }: QuorateClient,
@@ -79,7 +83,7 @@ async function forward(
   }
 }
 
-/** @returns the port */
+/** Starts listening on loopback, and returns the actual port. */
 async function listen(server: Server, port: number): Promise<number> {
   try {
     await once(server.listen(port, HOST), 'listening');

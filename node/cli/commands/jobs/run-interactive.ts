@@ -14,8 +14,9 @@ import type { ActionContext } from '../../terminal/result.ts';
 import { execInJob, type Streams } from './exec.ts';
 
 /**
- * In an image, the runner process adds the words of its entrypoint and of its command as variables. Ctrl-C is for the
- * command, but must not end this shell before it.
+ * The script that runs the user's command in the job. In an image, the runner process provides the words of the image's
+ * entrypoint and command as variables. The script traps Ctrl-C, which is meant for the command and must not end the
+ * shell first.
  */
 const COMMAND = `[ "$#" -gt 0 ] || eval "set -- $QUORATE_COMMAND"
 eval "set -- $QUORATE_ENTRYPOINT"' "$@"'
@@ -32,8 +33,8 @@ exit "$code"`;
 const END_MS = 2_000;
 
 /**
- * Submits a job that only reserves resources on a machine, and starts the command in it with the streams or the terminal
- * of this program. The job ends when this program exits.
+ * Submits a job that only reserves resources on a machine, and starts the command in it with the streams or the
+ * terminal of this program. The job ends when this program exits.
  */
 export async function runInteractive(
   context: ActionContext,
@@ -44,6 +45,7 @@ export async function runInteractive(
   const { command } = spec;
   const { id } = await client.jobs.submit(holderOf({ name: titleOf(spec), ...spec }));
   printConsoleLink(context, client, `jobs/${id}`);
+  // Cancelling is only a clean-up, so its failure must not replace the result of the command.
   const cancel = (): Promise<unknown> => client.jobs.cancel(id).catch(() => undefined);
   const work = async (signal: AbortSignal): Promise<number> => {
     const waits = reportWaits(context, client, awaitedJobs([id]));
@@ -65,7 +67,7 @@ export async function runInteractive(
       if (!isFinalView(ended)) await cancel();
       return exitCode;
     } catch (error) {
-      // The job would remain unused.
+      // The cluster has refused a request, so the job would hold its resources without being used.
       if (error instanceof ApiError) await cancel();
       throw error;
     }

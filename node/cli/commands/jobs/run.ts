@@ -50,7 +50,7 @@ class ForegroundJob {
   readonly #client: QuorateClient;
   readonly #detach = new AbortController();
   #id: string | null = null;
-  /** SIGPIPE: standard output was closed. */
+  /** The signal that interrupted the command. SIGPIPE means that standard output was closed. */
   #interruptedBy: StopSignal | 'SIGPIPE' | null = null;
 
   constructor(context: ActionContext, client: QuorateClient) {
@@ -91,7 +91,10 @@ class ForegroundJob {
     return final ?? (await this.#client.jobs.wait(id, { signal }));
   }
 
-  /** If the output is unavailable, this is reported and the job is still awaited. @returns the final job, if known */
+  /**
+   * Shows the output of the job. If the output is unavailable, that is reported and the caller still waits for the job.
+   * @returns the final job, if it is known
+   */
   async #showOutput(id: string): Promise<JobView | null> {
     const { stdout, stderr } = this.#context;
     let hasWritten = false;
@@ -119,7 +122,7 @@ class ForegroundJob {
     return final;
   }
 
-  /** The first interrupt cancels the job; the second one detaches from it. */
+  /** Handles an interrupt. The first one cancels the job, and the second detaches from it. */
   #interrupted(signal: StopSignal | 'SIGPIPE'): void {
     if (this.#interruptedBy !== null) {
       this.#detach.abort(new Error('interrupted twice'));
@@ -134,7 +137,8 @@ class ForegroundJob {
     if (stderr.isTerminal) await print({ note: `quorate: cancelling ${id}; press Ctrl-C again to exit immediately` });
     try {
       const job = await this.#client.jobs.cancel(id, { signal: this.#detach.signal });
-      // The shell waits for this process, and nobody waits for the end of the job.
+      // The shell is waiting for this process, and the reader of the output is gone, so the command does not wait for
+      // the job to end.
       if (this.#interruptedBy === 'SIGPIPE' && !isFinalView(job))
         this.#detach.abort(new Error('the output was closed'));
     } catch (error) {
@@ -147,21 +151,22 @@ class ForegroundJob {
 
   #reportDetached(): Promise<number> {
     const id = this.#id;
-    const reason = this.#detach.signal.reason as Error;
     const report =
       id === null
         ? { what: 'interrupted before the response; the job may have been submitted', next: 'quorate job list' }
-        : {
-            what:
-              isTemporary(reason) || reason instanceof ApiError
-                ? `could not cancel job ${id}, which may still be running: ${reason.message}`
-                : this.#interruptedBy === 'SIGPIPE'
-                  ? `the output was closed, so the cancellation of job ${id} was requested`
-                  : `detached from job ${id}, which may still be running`,
-            next: nextFor(id),
-          };
+        : { what: this.#describeDetaching(id), next: nextFor(id) };
     const exitCode = interruptExitCode(this.#interruptedBy ?? 'SIGINT');
     return printReport(this.#context.stderr, { ...report, code: 'interrupted', exitCode }, this.#context.format);
+  }
+
+  #describeDetaching(id: string): string {
+    const reason = this.#detach.signal.reason as Error;
+    if (isTemporary(reason) || reason instanceof ApiError) {
+      return `could not cancel job ${id}, which may still be running: ${reason.message}`;
+    }
+    if (this.#interruptedBy === 'SIGPIPE')
+      return `the output was closed, so the cancellation of job ${id} was requested`;
+    return `detached from job ${id}, which may still be running`;
   }
 }
 
@@ -169,7 +174,10 @@ function nextFor(id: string): string {
   return `quorate job show ${id}, quorate logs -f ${id}, quorate job cancel ${id}`;
 }
 
-/** The command's own exit code needs no explanation, unless the machine has more to say, as of limits that did not hold. */
+/**
+ * Returns a note on how the job ended. The command's own exit code needs none, unless the runner has given a reason,
+ * for example that a limit was not enforced.
+ */
 function noteOnEnd(job: JobView): string | undefined {
   if (!isFinalView(job)) return undefined;
   const isOwnEnd = job.state === 'succeeded' || (job.state === 'failed' && job.exitCode !== null);
@@ -178,8 +186,8 @@ function noteOnEnd(job: JobView): string | undefined {
 }
 
 /**
- * An idempotency key from the kernel. The client would create one with `crypto`, which takes as long to load as the
- * request takes. The result is empty where the device is missing.
+ * Returns an idempotency key from the kernel's random device, or no key if the device cannot be read. The client would
+ * otherwise create one with `crypto`, which takes as long to load as the whole request takes.
  */
 export function randomKeyOption(device = '/dev/urandom'): { readonly idempotencyKey?: string } {
   try {
@@ -191,6 +199,7 @@ export function randomKeyOption(device = '/dev/urandom'): { readonly idempotency
       closeSync(file);
     }
   } catch {
+    // Without this option, the client creates a key itself.
     return {};
   }
 }

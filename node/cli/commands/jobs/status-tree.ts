@@ -15,7 +15,7 @@ import { cut } from '../../terminal/text-width.ts';
 
 const HEADING = ['WHAT', 'STATE', 'STARTED', 'TOOK', 'ID', 'DETAILS'];
 const OPTIONAL = ['STARTED', 'TOOK'];
-/** A table never cuts its first column. */
+/** The least width of a name. Names are cut in this file, because a table never cuts its first column. */
 const NAME_COLUMNS_MIN = 50;
 const COLUMNS_BESIDE_NAME = 50;
 
@@ -24,9 +24,16 @@ export async function statusTree(client: QuorateClient, text: string): Promise<R
   return { value: root, text: (columns) => describeTree(root, Date.now(), columns) };
 }
 
-/** @param columns of the terminal; null for no limit */
+/**
+ * Formats the tree as a table with one row for each node.
+ * @param columns the width of the terminal, or null for no limit
+ */
 export function describeTree(root: TreeNode, now: number, columns: number | null): string {
-  /** @param branch precedes the line of the node @param indent precedes the lines below it */
+  /**
+   * Returns the rows of a node and its descendants.
+   * @param branch the prefix of the node's own line
+   * @param indent the prefix of the lines below it
+   */
   function rowsOf(node: TreeNode, branch: string, indent: string): string[][] {
     const { nodes = [], folded = null } = node.children ?? {};
     const below = nodes.flatMap((child, at) => {

@@ -18,7 +18,10 @@ export const status: Action<typeof STATUS> = async (context, { id }, options) =>
   return { value: job, text: (columns) => describeJob(job, Date.now(), columns) };
 };
 
-/** @param columns of the terminal; null for no limit */
+/**
+ * Formats a job and its attempts.
+ * @param columns the width of the terminal, or null for no limit
+ */
 function describeJob(job: JobView, now: number, columns: number | null): string {
   const { spec } = job;
   const state = isFinalView(job) ? describeEnd(job) : job.state;
@@ -57,7 +60,7 @@ function describeJob(job: JobView, now: number, columns: number | null): string 
   )}`;
 }
 
-/** What a job that has not ended waits for. */
+/** Describes what a job waits for, or returns null if it is running or final. */
 function whyNotEnded(job: JobView): string | null {
   switch (job.state) {
     case 'waiting':
@@ -80,7 +83,7 @@ function whyNotEnded(job: JobView): string | null {
 }
 
 const HEADING = ['TRY', 'STATE', 'EXIT', 'STARTED', 'RAN', 'CPU', 'MEMORY', 'READ', 'WRITTEN', 'RUNNER', 'REASON'];
-/** The reason of the last attempt is also shown in the state of the job. */
+/** The columns that a narrow terminal may omit. REASON is among them, because the job's state repeats the last one. */
 const OPTIONAL = ['READ', 'WRITTEN', 'CPU', 'MEMORY', 'STARTED', 'REASON', 'RAN'];
 
 function attemptRow(attempt: AttemptView, now: number): readonly string[] {
@@ -116,7 +119,7 @@ function inputsOf(inputs: JobView['spec']['inputs']): string | null {
   return parts.length === 0 ? null : parts.join(', ');
 }
 
-/** The outputs of the last attempt, or else the patterns of the spec. */
+/** Describes the outputs of the last attempt, or the patterns of the spec if there are none. */
 function outputsOf({ id, spec, attempts }: JobView): string | null {
   const kept = attempts.at(-1)?.outputs ?? null;
   if (kept === null) return spec.outputs === undefined ? null : spec.outputs.join(', ');

@@ -17,7 +17,7 @@ import { reportWaits } from '../../terminal/report-waits.ts';
 import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import type { WAIT } from './job-commands.ts';
 
-/** With more ids, the suggested commands contain a placeholder instead. */
+/** The most ids that a suggested command lists. With more, it contains a placeholder instead. */
 const NAMED_MAX = 5;
 
 /** The number of concurrent long polls. */
@@ -25,7 +25,7 @@ const POLLS = 16;
 
 interface WaitForAllOptions {
   readonly signal: AbortSignal;
-  /** When to give up, on the clock of `performance.now`; by default never. */
+  /** When to give up, on the clock of `performance.now`. By default, there is no deadline. */
   readonly endsAt?: number;
   readonly progress: Progress;
   /** Receives each job when it ends, or its state at the timeout. */
@@ -51,7 +51,7 @@ export const wait: Action<typeof WAIT> = async (context, { id: texts }, options)
   };
   const work = async (signal: AbortSignal): Promise<number> => {
     try {
-      // The first request fails at once if no node is reachable. The later ones are repeated for a while.
+      // This first request fails at once if no node is reachable, whereas the long polls are retried for a while.
       await client.jobs.get(ids[0] ?? '', { signal });
       await waitForAll(context, client, [...new Set(ids)], {
         ...endsAt,
@@ -84,14 +84,20 @@ async function printJob({ print, stderr, format }: ActionContext, job: JobView):
   );
 }
 
-/** @param unfinished the ids of the jobs that have not ended */
+/**
+ * Returns the report for a wait that the user has interrupted.
+ * @param unfinished the ids of the jobs that have not ended
+ */
 export function interruptedWait(unfinished: readonly string[], exitCode: number): ErrorReport {
   const named = unfinished.length <= NAMED_MAX ? unfinished.join(' ') : 'ID…';
   const what = `stopped waiting for ${formatCount(unfinished.length, 'job')}, which will continue`;
   return { what, code: 'interrupted', next: `quorate wait ${named}, or quorate job cancel ${named}`, exitCode };
 }
 
-/** Waits until every job has ended, or until the timeout. @throws the first error; the other waits end with it */
+/**
+ * Waits until every job has ended, or until the deadline.
+ * @throws the first error of a wait, which also ends the other waits
+ */
 export async function waitForAll(
   context: ActionContext,
   client: QuorateClient,

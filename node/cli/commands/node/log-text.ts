@@ -5,8 +5,9 @@ import { plain } from '../../terminal/plain-text.ts';
 
 type Field = readonly [name: string, value: unknown];
 
-/** The first of these fields continues the message. */
+/** The fields that can state a cause. The first one in an entry is appended to its message. */
 const CAUSES = new Set(['detail', 'reason', 'err']);
+/** Matches the names of the fields that hold Quorate's own ids, which may be shortened. */
 const OWN_IDS = /^(job|pipeline|runner|worker|member|node|nodeId|leader|manager|peer|from|to)s?$/;
 
 /** Formats the JSON lines of the node's logger as readable text for a terminal. */
@@ -14,19 +15,22 @@ export function textLog(terminal: DestinationStream): DestinationStream {
   return { write: (line) => terminal.write(`${textOf(line)}\n`) };
 }
 
-/** Time of day, level, message and fields: `08:15:30 warn  a member is away: no answer  member=ttwQBR2K for=500ms`. */
+/**
+ * Formats one JSON line as the time of day, level, message and fields:
+ * `08:15:30 warn  a member is away: no answer  member=ttwQBR2K for=500ms`.
+ */
 function textOf(line: string): string {
   const { time, level, msg = '', ...fields } = JSON.parse(line) as Readonly<Record<string, unknown>>;
-  const at = new Date(String(time)).toTimeString().slice(0, 8);
+  const timeOfDay = new Date(String(time)).toTimeString().slice(0, 8);
   const label = levels.labels[Number(level)] ?? String(level);
   const entries = Object.entries(fields).flatMap(([name, value]) => flatten(name, value));
   const cause = entries.find(([name, value]) => CAUSES.has(name) && typeof value === 'string');
   const message = cause === undefined ? String(msg) : `${String(msg)}: ${String(cause[1])}`;
   const shown = entries.filter((entry) => entry !== cause).map(formatField);
-  return plain(`${at} ${label.padEnd(5)} ${message}  ${shown.join(' ')}`.replaceAll('\n', ' ').trimEnd());
+  return plain(`${timeOfDay} ${label.padEnd(5)} ${message}  ${shown.join(' ')}`.replaceAll('\n', ' ').trimEnd());
 }
 
-/** Only the JSON log contains the stack of an error. */
+/** Flattens a nested value into fields with dotted names. An error becomes its message: only JSON has the stack. */
 function flatten(name: string, value: unknown): readonly Field[] {
   if (value === null) return [];
   if (typeof value !== 'object' || Array.isArray(value)) return [[name, value]];
@@ -39,7 +43,7 @@ function formatField([name, value]: Field): string {
     if (name.endsWith('Ms')) return `${name.slice(0, -'Ms'.length)}=${formatDuration(value)}`;
     if (name.endsWith('Bytes')) return `${name.slice(0, -'Bytes'.length)}=${formatSize(value)}`;
   }
-  // The ids of an engine must stay whole.
+  // Only Quorate's own ids are shortened. The ids of an engine must stay whole.
   const shorten = (one: unknown): unknown =>
     OWN_IDS.test(name) && typeof one === 'string' && isGeneratedId(one) ? shortId(one) : one;
   return `${name}=${[value].flat().map(shorten).map(quoteUnlessWord).join(',')}`;

@@ -26,7 +26,7 @@ const JOB_FLAGS = defineFlags({
   '--no-exec': 'disable exec, shell and port-forward for the jobs on this machine',
 });
 
-/** Their values are validated when the node starts, together with those of the environment and of --config. */
+/** The flags of a node. Their values are validated at its start, together with the environment and `--config`. */
 const NODE_FLAGS = defineFlags({
   '--data <DIR>': 'data folder of this node',
   '--http <HOST:PORT>': 'listen address of the HTTP API (default: 127.0.0.1:8750)',

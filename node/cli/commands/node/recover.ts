@@ -33,6 +33,7 @@ export const recover: Action<typeof RECOVER> = async (context, _, options) => {
   }
 };
 
+/** Returns the absolute path of the data folder, from `--data`, QUORATE_DATA or the default. */
 export function resolveDataDir({ env }: CommandContext, { data }: { readonly data?: string }): string {
   return resolve(data ?? (env['QUORATE_DATA'] || defaultDataDir(env)));
 }

@@ -41,9 +41,9 @@ import { resolveDataDir } from './recover.ts';
 type Options = OptionsOf<typeof RESTORE>;
 
 interface Outcome extends Restored {
-  /** The ID of a complete backup. */
+  /** The id of the full backup, or null for a backup file. */
   readonly backup: string | null;
-  /** The last backups of other clusters in the target, unless the user has chosen. */
+  /** The newest backups of the other clusters in the target. The list is empty if the user has chosen one. */
   readonly others: readonly Backup[];
   /** What was restored besides the state. */
   readonly summary: string;
@@ -51,12 +51,10 @@ interface Outcome extends Restored {
 
 export const restore: Action<typeof RESTORE> = async (context, { target }, options) => {
   const dataDir = resolveDataDir(context, options);
-  const { head, nodeId, clusterId, level, backup, others, summary, lost, detached } = (await isBackupFile(
-    target,
-    options,
-  ))
+  const outcome = (await isBackupFile(target, options))
     ? await restoreFile(context, target, dataDir, options)
     : await restoreComplete(context, target, dataDir, options);
+  const { head, nodeId, clusterId, level, backup, others, summary, lost, detached } = outcome;
   const raised = `The level rises from ${head.level} to ${level}, so nodes of earlier versions cannot join.`;
   const text = `Restored cluster ${head.clusterId} as of ${head.madeAt} as the new cluster ${clusterId}.
 
@@ -98,7 +96,10 @@ async function restoreOptions({ program, env }: ActionContext, options: Options)
   };
 }
 
-/** Does not access the bucket yet. @throws UsageError */
+/**
+ * Validates `--storage` and its related flags, and returns the new storage without accessing it yet.
+ * @throws UsageError
+ */
 async function openStorage(env: NodeJS.ProcessEnv, options: Options): Promise<NewStorage | undefined> {
   const { storage: address, space, memberCredentials } = options;
   if (address === undefined) {
@@ -165,18 +166,18 @@ async function restoreComplete(
     }).catch(suggestOtherBackup),
   );
   const secrets = keys === null ? '; secrets must be set again' : ' and the secrets';
-  const summary = `Restored ${formatCount(blobs, 'blob')} (${formatSize(bytes)})${secrets}.${describePlace(bytes, storage)}`;
+  const summary = `Restored ${formatCount(blobs, 'blob')} (${formatSize(bytes)})${secrets}.${describeContentLocation(bytes, storage)}`;
   return { ...restored, backup: backup.id, others, summary };
 }
 
-function describePlace(bytes: number, storage: NewStorage | undefined): string {
+function describeContentLocation(bytes: number, storage: NewStorage | undefined): string {
   if (storage !== undefined) return ` The content is in ${storage.target.name}.`;
   return bytes > LIMITS.blobSpaceBytes
     ? ' Start the node with a larger --blob-space than that, or it evicts content.'
     : '';
 }
 
-/** Paragraphs about what a restore lacks and what waits for the operator. None if there is nothing to say. */
+/** Returns paragraphs about what the restored cluster lacks and what the operator still has to do, if anything. */
 export function describeSettled({ lost, detached }: Settled): readonly string[] {
   const { [IMAGE_SPACE]: images = 0, [CACHE_SPACE]: caches = 0, ...others } = lost.names;
   const otherNames = Object.values(others).reduce((sum, count) => sum + count, 0);

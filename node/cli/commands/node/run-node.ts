@@ -16,13 +16,16 @@ import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import { textLog } from './log-text.ts';
 import type { NodeOptions } from './node-commands.ts';
 
-/** @throws UsageError when a flag, a variable or the file is wrong */
+/**
+ * Loads the configuration of a node from the flags, the environment and the configuration file.
+ * @throws UsageError if one of them is invalid
+ */
 export async function configFor(
   context: CommandContext,
   options: NodeOptions,
   defaults: Pick<ConfigRequest, 'mode' | 'defaultDataDir'>,
 ): Promise<NodeConfig> {
-  // On a terminal, this command itself prints what matters.
+  // On a terminal, the command itself prints what matters, so the log shows only warnings and errors.
   const defaultLogLevel = context.stderr.isTerminal ? 'warn' : 'info';
   try {
     const { config: file, json: _, ...flags } = options;
@@ -70,7 +73,7 @@ export async function runNode(
     const logger = createLogger(config.logLevel, context.stderr.isTerminal ? textLog(stderr) : stderr);
     const { startNodeWithLayers } = await import('./start-node.ts');
     const node = await startNodeWithLayers(context.program, config, logger, start.signal);
-    // Node would write the cache only at the exit, which a node that is killed never reaches.
+    // Node.js would write the compile cache only at the exit, which a killed process never reaches.
     flushCompileCache();
     countBuffersWithHeap();
     returnMemoryWhenIdle();
@@ -90,7 +93,7 @@ export async function runNode(
   }
 }
 
-/** What --json prints. Only the start that creates the cluster prints the tokens or their files. */
+/** Returns what `--json` prints. The tokens or their files are included only when the start creates the cluster. */
 function upView({ nodeId, clusterId, http, p2p, created }: RunningNode, config: NodeConfig): object {
   const tokens = created !== null && config.firstTokens === 'files' ? tokenFiles(config) : created;
   return { nodeId, clusterId, http, p2p, dataDir: config.dataDir, ...tokens };

@@ -4,7 +4,10 @@ import type { NodeConfig } from '../../../server/config/config.ts';
 import { type NodeProgram, type RunningNode, startNode } from '../../../server/node.ts';
 import type { Program } from '../../terminal/command-context.ts';
 
-/** @throws as `startNode` */
+/**
+ * Starts a node with the layers and threads of this program.
+ * @throws what `startNode` throws
+ */
 export async function startNodeWithLayers(
   { layers, blobThread, backupThread }: Program,
   config: NodeConfig,

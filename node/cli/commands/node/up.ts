@@ -9,12 +9,14 @@ import type { Action } from '../../flags/define-command.ts';
 import type { DEV, UP } from './node-commands.ts';
 import { configFor, runNode, tokenFiles } from './run-node.ts';
 
-/** The sources are only in a checkout. */
+/** The command that the user types to run this program. The TypeScript sources run only in a checkout. */
 const COMMAND = import.meta.filename.endsWith('.ts') ? 'scripts/quorate' : 'quorate';
 
 export const up: Action<typeof UP> = async (context, _, options) => {
   const config = await configFor(context, options, { mode: 'up', defaultDataDir: defaultDataDir(context.env) });
-  return runNode(context, config, (node) => (node.created === null ? welcomeMember : welcomeFirstNode)(node, config));
+  return runNode(context, config, (node) =>
+    node.created === null ? welcomeMember(node, config) : welcomeFirstNode(node, config),
+  );
 };
 
 function welcomeMember(node: RunningNode, config: NodeConfig): string {
@@ -43,11 +45,14 @@ The admin token has all permissions. It is ${shown === null ? '' : 'shown only t
   quorate run -- echo hi
 
 On the next machine, within a day${shown === null ? `, with a copy of ${joinTokenFile}` : ''}:
-  quorate up --join ${shown?.joinToken ?? '@join.token'}${reachability(node)}`;
+  quorate up --join ${shown?.joinToken ?? '@join.token'}${loopbackWarning(node)}`;
 }
 
-/** The token carries this node's addresses; with a loopback address, the next machine would connect to itself. */
-function reachability(node: RunningNode): string {
+/**
+ * Returns a warning if the node listens only on loopback. The join token carries this node's addresses, so the next
+ * machine would connect to itself.
+ */
+function loopbackWarning(node: RunningNode): string {
   if (!/^(127\.|localhost|\[?::1)/.test(node.p2p)) return '';
   return `
 This works only on this machine, because the node listens on ${node.p2p}. For other machines, restart it with its other settings and --p2p ADDRESS:8751.`;

@@ -56,7 +56,10 @@ const SHARED = [
 
 type TextOption = 'token' | 'ca' | 'name' | 'deadline' | 'spot' | 'idleExit' | 'maxAge' | 'maxJobs' | 'unreachableExit';
 
-/** Flags take precedence over the variables that are named after them. @throws UsageError */
+/**
+ * Returns the configuration of a worker. Flags take precedence over the variables that are named after them.
+ * @throws UsageError
+ */
 export async function workerConfig(
   context: CommandContext,
   options: WorkerOptions,

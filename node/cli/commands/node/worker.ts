@@ -15,7 +15,7 @@ import { textLog } from './log-text.ts';
 import type { WORKER } from './node-commands.ts';
 import { workerConfig } from './worker-config.ts';
 
-/** A second signal ends the process at once. */
+/** Runs a worker until it ends or a signal stops it. A second signal ends the process at once. */
 export const worker: Action<typeof WORKER> = async (context, _, options) => {
   const config = await workerConfig(context, options);
   hideVariable('QUORATE_TOKEN');

@@ -3,7 +3,7 @@ import { UsageError } from '../../../client/usage-error.ts';
 import { type FindText, parseDocuments } from '../../flags/parse-documents.ts';
 
 /**
- * The settings in a file of JSON or YAML, which the node checks. Messages do not quote the file.
+ * Parses the settings of a pool from JSON or YAML. The node validates them. Error messages do not quote the file.
  * @throws UsageError
  */
 export function parsePoolFile(written: string, file: string): object {
@@ -13,7 +13,10 @@ export function parsePoolFile(written: string, file: string): object {
   throw new UsageError(`${file} must contain the settings of one pool`, 'quorate pool set --help');
 }
 
-/** Labels are text at every depth, also in the settings of a driver, so `cuda: 12.10` must not become 12.1. */
+/**
+ * Returns the paths of all labels, including those in the settings of a driver. Labels are text, so `cuda: 12.10` must
+ * not become 12.1.
+ */
 function findLabels(value: unknown): ReturnType<FindText> {
   if (typeof value !== 'object' || value === null) return [];
   return Object.entries(value).flatMap(([key, inner]) => {

@@ -59,7 +59,7 @@ export const pool: Action<typeof POOL> = {
   },
 };
 
-/** The leader chooses the manager of a new pool a moment after its creation. */
+/** Waits briefly until the pool has a manager, which the leader chooses a moment after the pool is created. */
 export async function withManager(pools: Pick<PoolsClient, 'get'>, created: PoolView): Promise<PoolView> {
   let view = created;
   try {

@@ -10,18 +10,18 @@ import type { COMPLETION } from './program-commands.ts';
 
 type Shell = 'bash' | 'zsh' | 'fish';
 
-/** One command as a shell needs to know it. */
+/** A command, with everything that a shell needs to complete it. */
 interface Node {
-  /** The words that lead to it, without the program's name. */
+  /** The words that lead to the command, without the program's name. */
   readonly path: readonly string[];
   readonly description: string;
   readonly flags: readonly Flag[];
   readonly children: readonly Node[];
-  /** They are not offered, but what follows them is. */
+  /** The hidden aliases. The shell does not offer them, but completes what follows them. */
   readonly aliases: readonly Node[];
-  /** Words that its first operand is chosen from. */
+  /** The valid values of the first operand. */
   readonly choices: readonly string[];
-  /** Of the objects whose ids it accepts. */
+  /** The kind of object whose id the first operand accepts. */
   readonly kind: ObjectKind | undefined;
 }
 
@@ -30,7 +30,7 @@ interface Flag {
   readonly description: string;
   readonly takesValue: boolean;
   readonly choices: readonly string[];
-  /** Of the objects whose ids it accepts. */
+  /** The kind of object whose id the flag accepts. */
   readonly kind: ObjectKind | undefined;
 }
 
@@ -42,8 +42,8 @@ export const completion: Action<typeof COMPLETION> = async (context, { shell }, 
 };
 
 /**
- * A script that knows every command and option of the tree. For ids it queries the cluster of the environment, unless
- * the command names another cluster or token.
+ * Returns a completion script for all commands and options. To complete ids, the script queries the cluster that the
+ * environment names. It offers no ids if the command line names another cluster or token.
  */
 export function completionScript(shell: Shell, program: Command): string {
   const nodes = flatten(nodeOf(program, []));
@@ -81,7 +81,7 @@ function flatten(node: Node): readonly Node[] {
   return [node, ...[...node.children, ...node.aliases].flatMap(flatten)];
 }
 
-/** What may follow a command's own words. */
+/** Returns the subcommands and choices that may follow a command. */
 function wordsAfter(node: Node): readonly string[] {
   return [...node.children.map((child) => child.path.at(-1) ?? ''), ...node.choices];
 }
@@ -126,7 +126,7 @@ complete -o filenames -F _quorate quorate
 `;
 }
 
-/** Completes the value of the preceding flag. The syntax is the same in both shells. */
+/** Returns a `case` statement that completes the value of the preceding flag. Its syntax suits both bash and zsh. */
 function valueCases(
   node: Node,
   complete: {

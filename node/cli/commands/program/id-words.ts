@@ -5,9 +5,12 @@ import { listObjects } from '../../../../src/client/find-objects.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 
 const OBJECTS_OFFERED = 100;
-/** The shell does not react meanwhile. */
+/** How long to wait for the cluster. The shell does not respond to the user during this time. */
 const ANSWER_MS = 3000;
-/** Other users choose names, so none is offered that a shell would expand or a command would take for a flag. */
+/**
+ * Matches the words that are safe to offer. Other users choose names, so a name is omitted if a shell would expand it
+ * or a command would read it as a flag.
+ */
 const PLAIN_WORD = /^\w[\w./+#-]*$/;
 
 const KINDS_OF_FLAGS: Readonly<Record<string, ObjectKind>> = {
@@ -20,17 +23,18 @@ const KINDS_OF_FLAGS: Readonly<Record<string, ObjectKind>> = {
   '--runner <ID>': 'runner',
 };
 
+/** Returns the kind of object whose id the flag accepts, if any. */
 export function kindOfFlag({ flags, description }: Option): ObjectKind | undefined {
-  // That of `events` takes an event.
+  // The `--after` of `quorate events` takes an event, not a job.
   return flags === '--after <ID>' && description.includes('this job') ? 'job' : KINDS_OF_FLAGS[flags];
 }
 
-/** The help of an operand `ID` names its kind, as in "ID or name of the job". */
+/** Returns the kind of object that an operand `ID` accepts. Its help names the kind, as in "ID or name of the job". */
 export function kindOfOperand(operand: Argument): ObjectKind | undefined {
   return operand.name() === 'ID' ? OBJECT_KINDS.find((kind) => operand.description.includes(`the ${kind}`)) : undefined;
 }
 
-/** The short ids and the names of the first objects in their list. */
+/** Returns the short ids and the names of the first objects of a kind. */
 export async function readIdWords(client: QuorateClient, noun: string): Promise<readonly string[]> {
   const kind = OBJECT_KINDS.find((one) => one === noun);
   if (kind === undefined) throw new UsageError(`--ids must be one of: ${OBJECT_KINDS.join(', ')}`);

@@ -69,7 +69,7 @@ function describeQueue(queue: QueueView): string {
     ['jobs', `${queue.queued} queued, ${queue.running} running, ${formatShare(queue.share)} of the cluster`],
     ['limits', formatLimits(queue.limits) || 'none'],
     ['per project', formatLimits(queue.projectLimits) || 'none'],
-    // Earlier versions do not report these.
+    // Earlier versions do not report `memory` and `isolation`.
     ['memory', queue.memory ?? null],
     ['isolation', queue.isolation?.join(', ') ?? null],
     ['settings', queue.index === null ? 'defaults' : null],

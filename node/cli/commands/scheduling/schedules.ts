@@ -79,7 +79,10 @@ function scheduleResult(view: ScheduleView): Result {
   return { value: view, text: (columns) => describeSchedule(view, columns) };
 }
 
-/** @param columns of the terminal; null for no limit */
+/**
+ * Formats a schedule and its recent firings.
+ * @param columns the width of the terminal, or null for no limit
+ */
 function describeSchedule(view: ScheduleView, columns: number | null): string {
   const { lastError, buffered, next } = view;
   const head = fields([

@@ -13,7 +13,7 @@ export type Sort = 'busiest' | 'name';
 
 export interface FrameOptions {
   readonly columns: number;
-  /** Null for no limit. */
+  /** The height of the frame, or null for no limit. */
   readonly rows: number | null;
   readonly sort: Sort;
 }
@@ -39,7 +39,7 @@ const RUNNER_HEADING = ['RUNNER', 'STATE', 'JOBS', 'CPU', 'MEMORY', 'LOAD', 'LAB
 
 const QUEUE_HEADING = ['QUEUE', 'STATE', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE'];
 
-/** The empty line before a block, and its heading. */
+/** The number of lines that a block needs besides its rows: an empty line and the heading. */
 const BLOCK_OVERHEAD = 2;
 
 /** Renders a frame within the given rows and columns; what does not fit is cut. */
@@ -170,7 +170,7 @@ function tableBlock(
   columns: number,
   styleOf: (row: number) => Style,
 ): Block {
-  // A frame has one line for each row.
+  // A frame has only one line for each row, so a row that would wrap is cut after its first line.
   const laidOut = layOutTable(heading, cells, columns, heading.slice(1).toReversed());
   const [first = '', ...lines] = laidOut.lines.map(([text = '', more]) => (more === undefined ? text : `${text} …`));
   return { heading: first, rows: lines.map((text, i) => ({ text, style: styleOf(i) })) };
@@ -183,7 +183,8 @@ function bar(used: number, total: number): string {
 }
 
 function byText(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
 }
 
 function line(text: string): Line {
@@ -191,8 +192,8 @@ function line(text: string): Line {
 }
 
 /**
- * Stacks blocks in the available rows. Each gets an equal share, and what one does not need goes to the others. The last
- * line of a truncated block says how many rows were omitted.
+ * Stacks blocks in the available rows. Each gets an equal share, and what one does not need goes to the others. The
+ * last line of a truncated block says how many rows were omitted.
  */
 function fitBlocks(blocks: readonly Block[], rows: number | null): Line[] {
   const wanted = blocks.map((tableBlock) => Math.max(1, tableBlock.rows.length) + BLOCK_OVERHEAD);

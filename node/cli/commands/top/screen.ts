@@ -1,7 +1,7 @@
 import type { CommandContext } from '../../terminal/command-context.ts';
 import type { Line } from './frame.ts';
 
-/** Xterm's control sequences: the alternate screen, the cursor, and synchronized updates. */
+/** The xterm control sequences for the alternate screen, the cursor and synchronized updates. */
 const ENTER = '\u001b[?1049h\u001b[?25l\u001b[2J';
 const LEAVE = '\u001b[?25h\u001b[?1049l';
 const BEGIN_FRAME = '\u001b[?2026h';
@@ -20,7 +20,10 @@ export class Screen {
     this.#context = context;
   }
 
-  /** @param onKey receives the characters that each key sends */
+  /**
+   * Switches to the alternate screen and starts reading keys.
+   * @param onKey receives the characters that each key sends
+   */
   async open({ onKey, onResize }: { onKey: (key: string) => void; onResize: () => void }): Promise<void> {
     const { stdin, stdout, onExit } = this.#context;
     this.#isOpen = true;
@@ -49,10 +52,10 @@ export class Screen {
     const { stdout } = this.#context;
     const painted = lines.map(({ style, text }) => stdout.paint(style, text));
     const changed = painted.flatMap((text, row) =>
-      text === this.#shown[row] ? [] : [`${at(row)}${text}${CLEAR_REST}`],
+      text === this.#shown[row] ? [] : [`${moveToRow(row)}${text}${CLEAR_REST}`],
     );
     const isShorter = this.#shown.length > painted.length || this.#shown.length === 0;
-    const below = isShorter ? `${at(painted.length)}${CLEAR_BELOW}` : '';
+    const below = isShorter ? `${moveToRow(painted.length)}${CLEAR_BELOW}` : '';
     this.#shown = painted;
     if (changed.length > 0 || isShorter) await stdout.write(BEGIN_FRAME + changed.join('') + below + END_FRAME);
   }
@@ -63,16 +66,17 @@ export class Screen {
     await this.#context.stdout.flush();
   }
 
-  /** Synchronous, because the process may be exiting. */
+  /** Restores the terminal. It does not wait for the write, because the process may be exiting. */
   #restore(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     const { stdin, stdout } = this.#context;
     if (stdin.isTTY === true) stdin.setRawMode?.(false);
+    // A terminal that cannot be written to cannot be restored either.
     void stdout.write(LEAVE).catch(() => undefined);
   }
 }
 
-function at(row: number): string {
+function moveToRow(row: number): string {
   return `\u001b[${row + 1};1H`;
 }

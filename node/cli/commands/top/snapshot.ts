@@ -4,7 +4,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { nullOn } from '../../../client/retry-request.ts';
 import { RateWindow } from '../../terminal/progress.ts';
 
-/** Jobs per second; null until there are two snapshots. */
+/** Rates in jobs per second. They are null until there are two snapshots. */
 export interface Rates {
   readonly submitted: number | null;
   readonly started: number | null;
@@ -13,11 +13,11 @@ export interface Rates {
 
 /** What `top` shows, as of one moment. */
 export interface Snapshot {
-  /** RFC 3339, of this machine's clock. */
+  /** When the snapshot was taken, in RFC 3339 and by this machine's clock. */
   readonly at: string;
   readonly stats: StatsView;
   readonly rates: Rates;
-  /** Null if the token may not read it. */
+  /** The view of the cluster, or null if the token may not read it. */
   readonly cluster: ClusterView | null;
   readonly runners: readonly RunnerView[] | null;
   readonly queues: readonly QueueView[];
@@ -40,7 +40,10 @@ export class SnapshotSource {
     this.#client = client;
   }
 
-  /** @throws the client's errors, or the signal's reason */
+  /**
+   * Reads the current state of the cluster.
+   * @throws the client's errors, or the signal's reason
+   */
   async take(stop: AbortSignal): Promise<Snapshot> {
     const signal = AbortSignal.any([stop, AbortSignal.timeout(TIMEOUT_MS)]);
     const stale = { consistency: 'stale', signal } as const;
@@ -70,7 +73,10 @@ export class SnapshotSource {
     };
   }
 
-  /** Includes what the members report about themselves, if a leader responds in time. */
+  /**
+   * Returns the view of the cluster. If a leader responds in time, the view includes what the members report about
+   * themselves. Otherwise it is the contacted node's own view.
+   */
   async #cluster(signal: AbortSignal): Promise<ClusterView> {
     const own = await this.#client.cluster.get({ consistency: 'stale', signal });
     if (own.leader === null) return own;

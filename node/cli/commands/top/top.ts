@@ -15,14 +15,15 @@ import { type Snapshot, SnapshotSource } from './snapshot.ts';
 import type { TOP } from './top-commands.ts';
 
 const MIN_INTERVAL_MS = 100;
-/** The width without a terminal. */
+/** The width of a frame if the output is not a terminal. */
 const PLAIN_COLUMNS = 120;
 const SMALL_TERMINAL = { columns: 80, rows: 24 } as const;
 
 export const top: Action<typeof TOP> = async (context, _, options) => {
   const intervalMs = readDurationFlag('--interval', options.interval);
   if (intervalMs < MIN_INTERVAL_MS) throw new UsageError(`--interval must be at least ${MIN_INTERVAL_MS}ms`);
-  const mode = options.once ? 'once' : context.format === 'json' ? 'stream' : 'live';
+  const continuousMode = context.format === 'json' ? 'stream' : 'live';
+  const mode = options.once ? 'once' : continuousMode;
   if (mode === 'live' && !context.stdout.isTerminal) {
     throw new UsageError(
       'standard output is not a terminal',
@@ -32,7 +33,7 @@ export const top: Action<typeof TOP> = async (context, _, options) => {
   return new TopView(context, new SnapshotSource(connect(context, options)), intervalMs)[mode]();
 };
 
-/** What `top` shows, and what keys and signals have requested. */
+/** The state of a running `quorate top`: its last snapshot, and what keys and signals have requested. */
 class TopView {
   readonly #context: ActionContext;
   readonly #source: SnapshotSource;
@@ -50,7 +51,7 @@ class TopView {
     this.#intervalMs = intervalMs;
   }
 
-  /** Takes two snapshots, because the rates are computed from their difference. */
+  /** Returns a single frame. It takes two snapshots, because the rates are computed from their difference. */
   async once(): Promise<Result> {
     await this.#source.take(this.#stop.signal);
     await sleepOrAbort(this.#intervalMs, { signal: this.#stop.signal });
@@ -106,7 +107,7 @@ class TopView {
     return this.#endedBy === null ? EXIT.done : interruptExitCode(this.#endedBy);
   }
 
-  /** After a temporary error, the last snapshot stays on the screen with its time. */
+  /** Takes a new snapshot. After a temporary error, the last snapshot stays on the screen with its time. */
   async #refresh(): Promise<void> {
     if (this.#stop.signal.aborted) return;
     try {
