@@ -5,25 +5,27 @@ import type { Digest } from '../../src/content/cas/digest.ts';
 import type { KnownDigests, ScannedFile } from '../blobs/trees/index.ts';
 import { type CacheLimits, trimUserCache, userCache } from './user-cache.ts';
 
-/** More than the coarsest clock of a file system, which counts in steps of two seconds. */
+/** A time longer than one tick of the coarsest file system clock, which counts in steps of two seconds. */
 const TICK_MS = 3_000;
 const CACHES: CacheLimits = { entries: 32, ttlMs: 30 * 24 * 60 * 60 * 1000, inUseMs: 0 };
 /** Opening a file costs about as much as reading this many bytes. */
 const FILE_COST_BYTES = 32 * 1024;
-/** A folder that is cheaper to read than this gets no cache, which would displace that of a larger one. */
+/** The least cost of a folder that gets a cache. The cache of a smaller folder would displace that of a larger one. */
 export const SMALL_FOLDER_BYTES = 4 * 1024 * 1024;
 const CHECKSUM_LENGTH = 64;
 
 /**
- * The key is the path of a file, and then the numbers of its stamp follow. Other keys have none. Times are in whole
- * milliseconds, which are quicker to parse, and enough because only settled files are remembered.
+ * One entry of the cache. For a file, the key is its path and the stamp is its inode, mtime and ctime. Other keys have
+ * no stamp. Times are whole milliseconds, which are quicker to parse, and precise enough because recently changed files
+ * are not remembered.
  */
 type Row = readonly [key: string, hash: string, size: number, ...stamp: number[]];
 
+/** Selects the cache of one folder. */
 export interface DigestCacheOptions {
-  /** Determines the user's cache folder. */
+  /** The environment, which determines the user's cache folder. */
   readonly env: NodeJS.ProcessEnv;
-  /** Each use of a folder has its own cache, because saving keeps only the files that were asked for. */
+  /** The purpose of the digests. Each has its own cache, because saving keeps only the files that were asked for. */
   readonly use: 'input' | 'pipeline' | 'test';
   readonly folder: string;
   /** A time before the first file is read. */
@@ -34,8 +36,8 @@ export interface DigestCacheOptions {
  * Remembers the SHA-256 of the files of one folder between commands, so that only changed files are read.
  *
  * A file counts as unchanged if it has the same path, size, inode and times. Programs can restore its mtime, but not
- * its ctime. A file that changed during the last tick is not remembered, because it could change again and keep even
- * that. Git calls such files racily clean.
+ * its ctime. A file that changed during the last tick is not remembered, because it could change again without getting
+ * a new ctime. Git calls such files racily clean.
  */
 export class DigestCache implements KnownDigests {
   readonly #file: string;
@@ -50,7 +52,7 @@ export class DigestCache implements KnownDigests {
     this.#settledBefore = now - TICK_MS;
   }
 
-  /** A missing or damaged cache is empty. */
+  /** Loads the cache of a folder. A missing or damaged cache counts as empty. */
   static async open({ env, use, folder, now }: DigestCacheOptions): Promise<DigestCache> {
     const file = join(userCache(env, 'digests'), `${use}-${hash('sha256', folder).slice(0, 24)}`);
     const bytes = await readFile(file).catch(() => Buffer.alloc(0));
@@ -77,7 +79,10 @@ export class DigestCache implements KnownDigests {
     this.#add([source, digest.hash, digest.size, stamp.inode, Math.floor(stamp.mtimeMs), Math.floor(stamp.ctimeMs)]);
   }
 
-  /** @param key determines the content, as the id of a git object does. It is not a path */
+  /**
+   * Returns the remembered digest for a key.
+   * @param key a name that determines the content, such as the id of a git object, and never a path
+   */
   ofContent(key: string): Digest | undefined {
     const row = this.#stored.get(key);
     return row && this.#use(row);
@@ -87,8 +92,9 @@ export class DigestCache implements KnownDigests {
     this.#add([key, digest.hash, digest.size]);
   }
 
-  /** Keeps only what this command has used. A cache that cannot be written costs only time. */
+  /** Saves the entries that this command has used, and drops the others. */
   async save(): Promise<void> {
+    // Failures are ignored throughout, because a cache that cannot be written only costs time.
     if (!this.#hasNewRows) return await utimes(this.#file, new Date(), new Date()).catch(() => undefined);
     if (this.#used.reduce((sum, row) => sum + row[2] + FILE_COST_BYTES, 0) < SMALL_FOLDER_BYTES) return;
     const folder = dirname(this.#file);
@@ -99,9 +105,10 @@ export class DigestCache implements KnownDigests {
       await writeFile(unfinished, [hash('sha256', json), json]);
       await rename(unfinished, this.#file);
       await trimUserCache(folder, CACHES);
-      // Versions up to 0.4 kept their digests there.
+      // Versions up to 0.4 kept their digests in this folder.
       await rm(join(folder, '../test-digests'), { recursive: true, force: true });
     } catch {
+      // A leftover temporary file does no harm.
       await rm(unfinished, { force: true }).catch(() => undefined);
     }
   }

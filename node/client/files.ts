@@ -9,12 +9,14 @@ import { outputsOf, writeOutputs } from './write-tree.ts';
 import { makeWhole } from './write-whole.ts';
 
 export interface UploadOptions extends CallOptions {
-  /** `git` omits `.git` and what the `.gitignore` files in the folder exclude. `nothing` when left out. */
+  /**
+   * The files to omit. `git` omits `.git` and what the folder's `.gitignore` files exclude. The default is `nothing`.
+   */
   readonly ignore?: 'nothing' | 'git';
 }
 
 export interface DownloadOptions extends CallOptions {
-  /** The last attempt when left out. */
+  /** The number of the attempt whose outputs are downloaded. The default is the last attempt. */
   readonly attempt?: number;
 }
 

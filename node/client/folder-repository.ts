@@ -5,17 +5,20 @@ import { errorCode } from '../../src/base/errors.ts';
 import { describeAt, scanFolder, type ScannedEntry } from '../blobs/trees/index.ts';
 import { askGit, gitPaths } from './git.ts';
 
-/** Paths are relative to the folder. */
+/** The files of a folder, as git would see them. All paths are relative to the folder. */
 export interface FolderRepository {
-  /** The sorted paths of the files and symbolic links. */
+  /** Returns the sorted paths of the files and symbolic links. */
   paths(): Promise<readonly string[]>;
-  /** Null: there is no such file in the folder. */
+  /** Returns the content of a file, or null if there is no such file inside the folder. */
   read(path: string): Promise<Uint8Array | null>;
-  /** The files, the symbolic links, and the folders of submodules, which git expects even if they are empty. */
+  /** Returns the files, the symbolic links, and the folders of submodules, which git expects even if they are empty. */
   entries(): Promise<readonly ScannedEntry[]>;
 }
 
-/** The files of a folder that `git add --all` would commit, and those of its submodules. It needs no repository. */
+/**
+ * Gives access to the files of a folder that `git add --all` would commit, and to those of its submodules. The folder
+ * need not be a repository.
+ */
 export function folderRepository(folder: string): FolderRepository {
   let listed: Promise<readonly ScannedEntry[]> | undefined;
   const entries = (): Promise<readonly ScannedEntry[]> => (listed ??= listFiles(folder));
@@ -27,6 +30,7 @@ export function folderRepository(folder: string): FolderRepository {
         .map(({ path }) => path)
         .toSorted(),
     async read(path) {
+      // A path that cannot be resolved, such as a dangling link, counts as absent.
       const file = await realpath(join(folder, path)).catch(() => null);
       if (file === null || !file.startsWith(join(await realpath(folder), sep))) return null;
       return (await stat(file)).isFile() ? readFile(file) : null;
@@ -64,7 +68,7 @@ async function listWithGit(folder: string): Promise<readonly ScannedEntry[]> {
   return entries;
 }
 
-/** Null for a file that was deleted. */
+/** Returns the entry for a path, or null if the file has been deleted. */
 function describe(source: string, path: string): ScannedEntry | null {
   try {
     return describeAt(source, path);

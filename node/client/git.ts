@@ -2,13 +2,16 @@ import { Rejection } from '../../src/base/errors.ts';
 import { runTool } from '../platform/run-tool.ts';
 
 const OUTPUT_BYTES = 256 * 1024 * 1024;
-/** Git sets them for its hooks. They would direct commands for a temporary repository to that of the user. */
+/**
+ * The variables with which git tells its hooks where the repository is. If they were inherited, commands for a
+ * temporary repository would act on the user's repository.
+ */
 const LOCATIONS = ['GIT_DIR', 'GIT_WORK_TREE', 'GIT_INDEX_FILE', 'GIT_OBJECT_DIRECTORY', 'GIT_COMMON_DIR'];
 
 export interface GitOptions {
   readonly signal?: AbortSignal;
   readonly input?: string;
-  /** In addition to the variables of this process. */
+  /** Variables to set in addition to those of this process. */
   readonly env?: Readonly<Record<string, string>>;
 }
 
@@ -19,7 +22,7 @@ export async function git(
   { signal, input, env: own }: GitOptions = {},
 ): Promise<Buffer> {
   const env: NodeJS.ProcessEnv = { ...process.env, GIT_TERMINAL_PROMPT: '0', GIT_OPTIONAL_LOCKS: '0', LC_ALL: 'C' };
-  // Replacements are not pushed, so nobody else sees them.
+  // Replacement objects (`git replace`) are ignored, because they are not pushed and nobody else sees them.
   env['GIT_NO_REPLACE_OBJECTS'] = '1';
   for (const name of LOCATIONS) delete env[name];
   const options = { cwd: folder, env: { ...env, ...own }, input, signal, outputBytes: OUTPUT_BYTES };
@@ -28,8 +31,9 @@ export async function git(
   return stdout;
 }
 
-/** Asks git for something that may not exist, such as a remote. Null: it does not, or there is no repository. */
+/** Asks git for something that may not exist, such as a remote. Returns null if git prints nothing or fails. */
 export async function askGit(folder: string, args: readonly string[]): Promise<string | null> {
+  // Git fails if the answer does not exist, or if there is no repository.
   const output = await git(folder, args).catch(() => null);
   return output?.toString().replace(/\n$/, '') || null;
 }
@@ -49,7 +53,7 @@ export function plainGit(folder: string, args: readonly string[], input = ''): P
   return git(folder, args, { env, input });
 }
 
-/** For commands that list paths with `-z`. */
+/** Runs a git command that lists paths with `-z`, and returns the paths. */
 export async function gitPaths(folder: string, args: readonly string[]): Promise<readonly string[]> {
   return (await git(folder, args)).toString().split('\0').slice(0, -1);
 }
@@ -63,10 +67,10 @@ export interface Remote {
   readonly path: string;
 }
 
-/** Where a pipeline says that a project without a remote is: in this group of this server, named after its folder. */
+/** The server and group that a pipeline reports for a project without a remote. The folder gives the project's name. */
 export const NO_REMOTE = { web: 'https://localhost', group: 'local' } as const;
 
-/** Null for a remote that is a folder. */
+/** Parses the URL of a git remote. Returns null if the remote is a local folder. */
 export function parseRemote(remote: string): Remote | null {
   const [, server, host, path] =
     /^(\w+:\/\/(?:[^/]*@)?([^/@]+)\/)(.+)$/.exec(remote) ?? /^((?:[^/]*@)?([^/:@]+):)(?!\/\/)(.+)$/.exec(remote) ?? [];

@@ -3,23 +3,29 @@ import { isFinalView, type JobView } from '../../src/api/views/views.ts';
 import { sleep } from '../../src/async/sleep.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 
-/** A job that only holds a place on a machine for the commands of a client, and ends when that client is gone. */
+// A held job only reserves resources on a machine for the commands of a client, and ends when that client is gone.
 
-/** Through this pipe, the job learns whether its command still runs, and how it ended. Jobs may share TMPDIR. */
+/**
+ * Sets the path of the pipe through which the job learns whether its command still runs, and how it ended. The path
+ * contains the job's id, because jobs may share TMPDIR.
+ */
 const PIPE = 'pipe="${TMPDIR:-/tmp}/quorate-$QUORATE_JOB_ID"';
-/** How long the job waits for its command: its client may be gone before it started. */
+/** How long the job waits for its command to start. The client may be gone before it has started one. */
 const CLIENT_SECONDS = 60;
-/** The exit code of a job whose client is gone: that of a process that HUP ended. */
+/** The exit code of a job whose client is gone, which is that of a process ended by SIGHUP. */
 const HUNG_UP = 129;
 
-/** The job itself: it ends after its command, with the exit code of that. */
+/** The script of the job itself. It ends after the client's command, with that command's exit code. */
 const JOB = `${PIPE}
 mkfifo "$pipe" || exit
 (sleep ${CLIENT_SECONDS}; [ -p "$pipe" ] && : >"$pipe") >/dev/null 2>&1 &
 { rm -f "$pipe"; read -r code && read -r end; } <"$pipe"
 exit "\${code:-${HUNG_UP}}"`;
 
-/** The job lives as long as the shell that runs this. That shell writes the job's exit code to descriptor 9. */
+/**
+ * A script that keeps the job alive as long as the shell that runs it. That shell writes the job's exit code to
+ * descriptor 9.
+ */
 export const HOLD = `${PIPE}
 until [ -p "$pipe" ]; do sleep 0.1; done
 exec 9>"$pipe"`;
@@ -27,20 +33,26 @@ exec 9>"$pipe"`;
 /** The interval of polling a job that has not started grows from the first value to the last. */
 const POLL_MS = { first: 10, last: 500 };
 
-/** Retries are disabled, because no command would attach to them. The entrypoint of an image applies to the command. */
+/**
+ * Returns the spec of a held job. Retries are off by default, because no command would attach to a retry. The
+ * entrypoint of an image is cleared, because it applies to the client's command instead.
+ */
 export function holderOf({ image, ...spec }: Omit<JobSpec, 'command'>): JobSpec {
   const named = typeof image === 'string' ? { name: image } : image;
   return { retry: 'never', ...spec, ...(named && { image: { ...named, entrypoint: [] } }), command: ['sh', '-c', JOB] };
 }
 
-/** The job once it runs or is final. @param onPlaced called, maybe several times, when it has a runner */
+/**
+ * Waits until the job runs or is final, and returns it.
+ * @param onPlaced is called, possibly several times, once the job has a runner
+ */
 export async function untilRunning(
   client: QuorateClient,
   id: string,
   signal: AbortSignal,
   onPlaced: () => void = () => undefined,
 ): Promise<JobView> {
-  // Node loads its WebSocket client at the first use. That takes 70 ms, which the job needs to start anyway.
+  // Node.js loads its WebSocket client at the first use, which takes 70 ms. That overlaps with the job's start here.
   void globalThis.WebSocket;
   for (let pauseMs = POLL_MS.first; ; pauseMs = Math.min(pauseMs * 1.2, POLL_MS.last)) {
     const job = await client.jobs.get(id, { signal });

@@ -1,10 +1,13 @@
 import { constants } from 'node:os';
 import type { JobView } from '../../src/api/views/views.ts';
 
-/** Shells add the number of the signal that ended a process to this. */
+/** The number to which shells add the number of the signal that ended a process. */
 const SIGNAL_EXIT_BASE = 128;
 
-/** The job's own exit code, or 128 plus the number of the signal that ended it. Never 0 unless it succeeded. */
+/**
+ * Returns the job's own exit code, or 128 plus the number of the signal that ended it. The result is 0 only if the job
+ * succeeded.
+ */
 export function exitCodeOfJob(job: JobView): number {
   if (job.state === 'succeeded') return 0;
   if (job.exitCode !== null && job.exitCode !== 0) return job.exitCode;
@@ -16,7 +19,7 @@ export function exitCodeOfSignal(signal: string | null): number | null {
   return number === undefined ? null : SIGNAL_EXIT_BASE + number;
 }
 
-/** One sentence on how a job ended. */
+/** Describes how a job ended, as in "failed with exit code 2". */
 export function describeEnd(job: JobView): string {
   const reason = job.reason === null ? '' : `: ${job.reason}`;
   if (job.signal !== null) return `${job.state} by ${job.signal}${reason}`;

@@ -3,16 +3,22 @@ import { errorCode } from '../../src/base/errors.ts';
 import type { BodyReader, FetchedResponse } from '../../src/client/http/read-body.ts';
 import type { Fetch } from '../../src/client/http/transport.ts';
 
-/** An `import` would also load Node's client for `fetch`. */
+/** The module `node:http`. An `import` of it would also load the client behind `fetch`. */
 const http = process.getBuiltinModule('node:http');
 
-/** A larger body may be refused before it is sent completely, and `fetch` still reads that answer. */
+/**
+ * The largest body that counts as small. A node may refuse a larger one before it is completely sent, and only `fetch`
+ * can still read that answer.
+ */
 const BODY_BYTES_MAX = 16 * 1024;
-/** These requests may be sent twice, so `fetch` is needed only after the node has closed the connection. */
+/**
+ * Matches the requests that may be sent twice. For these, `fetch` is needed only after the node has closed the
+ * connection.
+ */
 const REPEATABLE = /\/v1\/blobs(?:\/missing)?$/;
 const CUT_OFF: ReadonlySet<unknown> = new Set(['EPIPE', 'ECONNRESET']);
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
-/** Those of `fetch`. */
+/** The same timeouts as those of `fetch`. */
 const TIMEOUTS: Timeouts = { connectMs: 10_000, stallMs: 300_000 };
 
 export interface Timeouts {
@@ -22,8 +28,11 @@ export interface Timeouts {
 }
 
 /**
- * `fetch` is slow to load: with it, `quorate run -- true` takes 1.8 times as long. So small requests and batches of blobs
- * without TLS and proxy use `node:http`. They fail with the codes of `fetch`, and refuse redirects.
+ * Returns a `fetch` that sends most requests with `node:http`. The built-in `fetch` is slow to load: with it, `quorate
+ * run -- true` takes 1.8 times as long.
+ *
+ * Small requests and batches of blobs use `node:http`, unless they need TLS or a proxy. They fail with the same codes
+ * as `fetch`, and refuse redirects.
  */
 export function createLightFetch(env: Readonly<Record<string, string | undefined>>, timeouts = TIMEOUTS): Fetch {
   const hasProxy = Boolean(env['http_proxy']) || Boolean(env['HTTP_PROXY']);
@@ -69,7 +78,7 @@ function send(request: ClientRequest, body: string | Uint8Array, signal: AbortSi
   });
   request.once('response', (message) => {
     if (REDIRECTS.has(message.statusCode ?? 0)) return fail(new Error('unexpected redirect'));
-    // The connection is free only after its end was read, and nobody reads the body of this answer.
+    // The connection can be reused only after the response was read to its end, and nobody reads the answer to HEAD.
     if (request.method === 'HEAD') message.resume();
     resolve(message);
   });
@@ -77,7 +86,9 @@ function send(request: ClientRequest, body: string | Uint8Array, signal: AbortSi
   return promise;
 }
 
-/** Reads only on demand, so that a slow reader does not count as a stalled response. */
+/**
+ * Returns a reader for the body. It reads only on demand, so that a slow reader does not count as a stalled response.
+ */
 function readerOf(message: IncomingMessage, signal: AbortSignal, stallMs: number): BodyReader {
   const chunks: AsyncIterator<Buffer, undefined> = message[Symbol.asyncIterator]();
   let isCancelled = false;

@@ -1,9 +1,9 @@
 import { LineSplitter } from '../../src/base/line-splitter.ts';
 
-/** Longer lines are divided, so that a job without line ends does not fill the memory. */
+/** The length at which a line is split, so that a job that prints no newline cannot fill the memory. */
 const LINE_LENGTH = 64 * 1024;
 
-/** The lines of one stream of a log without their ends, as many at a time as have arrived. */
+/** Yields the lines of one stream of a log without their line endings, as many at a time as have arrived. */
 export async function* logLines(
   chunks: AsyncIterable<{ readonly data: Uint8Array }>,
 ): AsyncGenerator<readonly string[], void> {

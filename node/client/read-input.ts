@@ -6,10 +6,13 @@ import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS, type LimitName } from '../../src/base/limits.ts';
 import { readAtMost } from '../platform/streams/byte-reader.ts';
 
-/** The bytes of a file, or of standard input for `-`. @throws the system's error when the file cannot be opened */
+/**
+ * Opens a file for reading, or returns standard input for `-`.
+ * @throws the system's error if the file cannot be opened
+ */
 export async function openInput(file: string, stdin: Readable): Promise<Readable> {
   if (file === '-') return stdin;
-  // Opened first, so that a missing file is reported before anything is sent.
+  // The file is opened before it is read, so that a missing file is reported before anything is sent.
   const handle = await promises.open(file);
   if ((await handle.stat()).isDirectory()) {
     await handle.close();
@@ -18,16 +21,22 @@ export async function openInput(file: string, stdin: Readable): Promise<Readable
   return createReadStream(file, { fd: handle, highWaterMark: 256 * 1024 });
 }
 
-/** The text without its byte-order mark. @throws Rejection `tooLarge`, or `invalidRequest` when it is not text */
+/**
+ * Reads a file or standard input as text, without its byte-order mark.
+ * @throws Rejection `tooLarge`, or `invalidRequest` if the input is not text
+ */
 export async function readText(file: string, stdin: Readable, limit: LimitName): Promise<string> {
   return decodeText(await readWhole(file, stdin, limit), nameOf(file));
 }
 
-/** For data that must arrive with the same bytes. @throws Rejection `tooLarge`, or `invalidRequest` when it is not UTF-8 */
+/**
+ * Reads a file or standard input as UTF-8 without any conversion, for data that must arrive with the same bytes.
+ * @throws Rejection `tooLarge`, or `invalidRequest` if the input is not UTF-8
+ */
 export async function readExactText(file: string, stdin: Readable, limit: LimitName): Promise<string> {
   const whole = await readWhole(file, stdin, limit);
-  const place = isUtf8(whole) ? null : findInvalidUtf8(whole);
-  return place === null ? whole.toString('utf8') : refuseInvalidUtf8(place, nameOf(file));
+  const invalid = isUtf8(whole) ? null : findInvalidUtf8(whole);
+  return invalid === null ? whole.toString('utf8') : refuseInvalidUtf8(invalid, nameOf(file));
 }
 
 async function readWhole(file: string, stdin: Readable, limit: LimitName): Promise<Buffer> {
@@ -36,6 +45,7 @@ async function readWhole(file: string, stdin: Readable, limit: LimitName): Promi
   return await readAtMost(await openInput(file, stdin), LIMITS[limit], tooLarge);
 }
 
+/** Returns the name of an input for messages. */
 export function nameOf(file: string): string {
   return file === '-' ? 'standard input' : file;
 }

@@ -5,8 +5,8 @@ import { resetSocket } from '../platform/reset-socket.ts';
 
 /**
  * Joins a local socket and a port of a job until both directions are closed. A failure on one side resets the other.
- * @param socket must allow half-open connections
- * @param connect its signal aborts when the socket has failed
+ * @param socket a socket that allows half-open connections
+ * @param connect opens the connection to the job; its signal aborts when the socket has failed
  * @throws what `connect` or its connection throws, unless the socket has failed first or `stopped` has aborted
  */
 export async function relayToJob(

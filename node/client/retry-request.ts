@@ -1,7 +1,7 @@
 import { retry } from '../../src/async/retry.ts';
 import { ApiError, OutcomeUnknownError, UnreachableError } from '../../src/client/http/client-error.ts';
 
-/** Longer than an election, and than the repair of the blobs of a lost node. */
+/** How long a step is retried. This is longer than an election, and longer than the repair of a lost node's blobs. */
 const GIVE_UP_AFTER_MS = 5 * 60_000;
 const DELAY_MS = 500;
 
@@ -20,7 +20,9 @@ export function isTemporary(error: unknown): boolean {
   return error instanceof UnreachableError || error instanceof OutcomeUnknownError;
 }
 
-/** For `catch`: turns the refusal with this code into null. */
+/**
+ * Returns a handler for `catch` that turns an `ApiError` with this code into null, and throws any other error again.
+ */
 export function nullOn(code: ApiError['code']): (error: unknown) => null {
   return (error) => {
     if (error instanceof ApiError && error.code === code) return null;

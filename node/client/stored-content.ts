@@ -8,17 +8,17 @@ import { UnreachableError } from '../../src/client/http/client-error.ts';
 import { type BlobName, formatName, isEmptyBlob } from '../../src/content/cas/digest.ts';
 import { concat } from '../blobs/bytes/index.ts';
 
-/** In a row without a new byte: one more than the members in the minority of seven voters. */
+/** How many tries in a row may bring no new byte. This is one more than the minority of seven voters. */
 const DOWNLOAD_TRIES = 4;
 
-/** @returns the name of the blob, as `sha256:…` */
+/** Uploads a blob, and returns its name as `sha256:…`. */
 export async function putBlob({ blobs }: QuorateClient, bytes: Uint8Array<ArrayBuffer>): Promise<string> {
   const name = { function: 'sha256', hash: hash('sha256', bytes) } as const;
   await blobs.put(name.hash, bytes.length > LIMITS.batchedBlobBytes ? new Blob([bytes]) : () => bytes, { onSent() {} });
   return formatName(name);
 }
 
-/** The bytes are checked against their hash. */
+/** Downloads a blob into memory, and checks its bytes against the hash. */
 export async function readBlob({ blobs }: QuorateClient, name: BlobName, call: CallOptions = {}): Promise<Uint8Array> {
   return isEmptyBlob(name)
     ? new Uint8Array()
@@ -26,10 +26,10 @@ export async function readBlob({ blobs }: QuorateClient, name: BlobName, call: C
 }
 
 /**
- * Downloads a blob, and continues at the same byte if a connection breaks. A node breaks it also for damaged bytes, so
- * the parts are verified here.
+ * Downloads a blob, and continues at the same byte if a connection breaks. A node also breaks the connection when it
+ * finds damaged bytes, so the joined parts are verified here.
  * @param open requests the blob from an offset
- * @throws Rejection `hashMismatch` at the end if its SHA-256 is not the expected one
+ * @throws Rejection `hashMismatch` at the end if the SHA-256 is not the expected one
  */
 export async function* download(
   expected: string,
@@ -55,7 +55,7 @@ export async function* download(
     throw new Rejection('hashMismatch', 'the received bytes do not match the hash');
 }
 
-/** The SHA-256 of a file of any size, in hexadecimal. */
+/** Returns the SHA-256 of a file of any size, in hexadecimal. */
 export async function hashFile(path: string): Promise<string> {
   const hasher = createHash('sha256');
   for await (const chunk of createReadStream(path, { highWaterMark: 1024 * 1024 })) hasher.update(chunk as Buffer);

@@ -23,7 +23,7 @@ export class StoredFolder {
     this.#folders = new TreeFolders((name) => readBlob(client, name, call));
   }
 
-  /** Null: the tree has no folder at this path. */
+  /** Returns the folder at a path of the tree, or null if there is none. */
   static async open(client: QuorateClient, root: BlobName, path: string): Promise<StoredFolder | null> {
     const found = await new StoredFolder(client, root).#find(path);
     return found === null ? null : new StoredFolder(client, found);
@@ -33,13 +33,16 @@ export class StoredFolder {
     return walkTree(this.#root, this.#folders);
   }
 
-  /** The sorted paths of its files and symbolic links. */
+  /** Returns the sorted paths of the folder's files and symbolic links. */
   async paths(): Promise<readonly string[]> {
     const entries = await Array.fromAsync(this.entries());
     return entries.flatMap(({ kind, path }) => (kind === 'directory' ? [] : [path])).toSorted();
   }
 
-  /** Null: there is no such file. @throws Rejection `tooLarge` */
+  /**
+   * Returns the content of a file, or null if there is no such file.
+   * @throws Rejection `tooLarge`
+   */
   async read(path: string, limit: LimitName): Promise<Uint8Array | null> {
     const folder = await this.#find(posix.dirname(path));
     const files = folder === null ? [] : (await this.#folders.get(folder)).files;
@@ -49,7 +52,7 @@ export class StoredFolder {
     throw new Rejection('tooLarge', `${path} is larger than ${LIMITS[limit]} bytes (${limit})`);
   }
 
-  /** @param folder an empty one */
+  /** Downloads the contents into an existing, empty folder. */
   writeTo(folder: string, onWritten: () => void = () => undefined): Promise<void> {
     const read = async (entry: TreeEntry) => {
       assert(entry.kind === 'file', 'only files are read');

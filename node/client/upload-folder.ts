@@ -11,14 +11,14 @@ import type { FolderFile, FolderTree } from '../blobs/trees/index.ts';
 
 /** The number of concurrent requests. */
 const SENT_AT_ONCE = { batches: 4, singles: 8 };
-/** Digests per request, well within the size limit of a body. */
+/** The number of digests per request, which stays well within the size limit of a body. */
 const NAMES_AT_ONCE = Math.min(5_000, LIMITS.blobNames);
 
 /** A blob to upload. Its bytes are read just before it is sent. */
 interface Upload {
   readonly digest: Digest;
   readonly bytes: () => Uint8Array;
-  /** For a blob that is not part of a batch. */
+  /** Returns the content of a blob that is sent alone rather than in a batch. */
   readonly whole: () => Promise<Blob>;
 }
 
@@ -57,9 +57,10 @@ export async function sendBlobs(
     const [first] = some;
     if (first !== undefined && !fitsBatch(first)) await putSingle(client, first, call);
     else await putBatch(client, some, call);
-    onSent((sent += some.length), files.length + directories.length);
+    sent += some.length;
+    onSent(sent, files.length + directories.length);
   };
-  // Folders follow the files that they refer to.
+  // Folders are sent after the files that they refer to.
   for (const uploads of [files, directories]) {
     const batched = uploads.filter(fitsBatch);
     const single = uploads.filter((one) => !fitsBatch(one));
@@ -77,7 +78,7 @@ function fitsBatch({ digest: { size } }: Upload): boolean {
 }
 
 async function putSingle(client: QuorateClient, { digest, whole }: Upload, call: CallOptions): Promise<void> {
-  // Only an upload whose bytes are counted is repeated when it stalls.
+  // The client repeats a stalled upload only if it counts the bytes, which the empty `onSent` makes it do.
   await client.blobs.put(digest.hash, await whole(), { ...call, onSent() {} });
 }
 
@@ -89,7 +90,10 @@ async function putBatch(client: QuorateClient, some: readonly Upload[], call: Ca
   );
 }
 
-/** Uploads small blobs with one request. @throws Rejection `hashMismatch` */
+/**
+ * Uploads small blobs that are already in memory, with one request.
+ * @throws Rejection `hashMismatch`
+ */
 export async function putHeld(
   client: QuorateClient,
   blobs: readonly { readonly digest: Digest; readonly bytes: Uint8Array }[],
@@ -107,16 +111,17 @@ function changed(): Rejection {
   return new Rejection('hashMismatch', 'a file changed while it was being uploaded');
 }
 
-/** Asks the cluster for every blob of the trees. */
+/** Returns the blobs of the trees that the cluster lacks, by asking it about every blob. */
 export async function findMissing(client: QuorateClient, trees: Trees, call: CallOptions): Promise<MissingBlobs> {
   const digests = [...trees.files.values(), ...trees.directories.values()].map(({ digest }) => digest);
   return selectBlobs(trees, await missingHashes(client, digests, call));
 }
 
 /**
- * Asks only for the entries of the folders that the cluster lacks, so the requests grow with the change and not with
- * the trees. The caller must let the cluster check that the trees are complete afterwards.
- * @param roots as `sha256:…`
+ * Returns the blobs that the cluster lacks, by asking only about the entries of missing folders. The requests therefore
+ * grow with the change and not with the trees. Afterwards, the caller must let the cluster check that the trees are
+ * complete.
+ * @param roots the names of the roots, as `sha256:…`
  */
 export async function findMissingFromRoots(
   client: QuorateClient,
@@ -148,7 +153,7 @@ function selectBlobs({ files, directories }: Trees, hashes: readonly string[]): 
   };
 }
 
-/** The hashes of those blobs that the cluster lacks, each once. */
+/** Returns the hashes of the blobs that the cluster lacks, without duplicates. */
 async function missingHashes(client: QuorateClient, blobs: readonly BlobName[], call: CallOptions): Promise<string[]> {
   const missing = new Set<string>();
   for (let from = 0; from < blobs.length; from += NAMES_AT_ONCE) {

@@ -7,20 +7,20 @@ import { BLOB_LIMITS } from '../blobs/bytes/index.ts';
 import { type FileHolder, type KnownDigests, type ScannedEntry, treeOf } from '../blobs/trees/index.ts';
 import { putHeld, sendMissing } from './upload-folder.ts';
 
-/** Batches that are on their way while the next one is read. */
+/** The number of batches that may be in flight while the next one is read. */
 const SENT_AT_ONCE = 3;
 
 export interface UploadTreeOptions extends CallOptions {
-  /** @param total null until all files are read */
+  /** Receives the number of blobs that were sent. `total` is null until all files are read. */
   readonly onSent?: (sent: number, total: number | null) => void;
   readonly known?: KnownDigests;
 }
 
 /**
- * Uploads what the cluster lacks of the entries. Small files are sent while the next ones are read, so each is read once,
- * into the same few buffers.
+ * Uploads those of the entries that the cluster lacks. Small files are sent while the next ones are read, so each is
+ * read only once, into a few reused buffers.
  * @returns the name of the root, as `sha256:…`
- * @throws as `treeOf` and `sendMissing`
+ * @throws what `treeOf` and `sendMissing` throw
  */
 export async function uploadTree(
   client: QuorateClient,
@@ -38,7 +38,8 @@ export async function uploadTree(
     const lacking = files.filter(({ digest }) => missing.has(formatName(digest)));
     if (lacking.length === 0) return;
     await putHeld(client, lacking, call);
-    onSent((sent += lacking.length), null);
+    sent += lacking.length;
+    onSent(sent, null);
   });
   const { root, files, directories } = await treeOf(scanned, { holder, known }).catch(async (error: unknown) => {
     await holder.settled();
@@ -61,9 +62,12 @@ interface HeldFile {
   readonly bytes: Uint8Array;
 }
 
-/** Collects files as the body of a request has them, and passes on each batch that is full. The last one stays. */
+/**
+ * Collects files in the layout of a request's body, and sends each batch when it is full. The last batch is not sent,
+ * and its files stay in memory.
+ */
 class SentBatches implements FileHolder {
-  /** The hashes of files whose memory is used again. */
+  /** The hashes of the files that were passed to `send`. Their memory is reused. */
   readonly passedOn = new Set<string>();
   readonly #send: (files: readonly HeldFile[]) => Promise<void>;
   readonly #sending = new Set<Promise<unknown>>();
@@ -91,7 +95,10 @@ class SentBatches implements FileHolder {
     return bytes;
   }
 
-  /** @throws the error of a batch */
+  /**
+   * Waits until few enough batches are in flight.
+   * @throws the error of a failed batch
+   */
   async pause(): Promise<void> {
     await nextTurn();
     while (this.#sending.size > SENT_AT_ONCE) await Promise.race(this.#sending);

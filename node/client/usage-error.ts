@@ -1,4 +1,4 @@
-/** Invalid usage: the exit code is 2. */
+/** An invalid use of the command line, which ends the program with exit code 2. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
   readonly code: string;

@@ -5,13 +5,13 @@ import { join } from 'node:path';
 export interface CacheLimits {
   /** The number of entries that stay until they expire. */
   readonly entries: number;
-  /** How long these stay after their last use. */
+  /** How long each of these entries stays after its last use. */
   readonly ttlMs: number;
-  /** How long the others stay after their last use, because a running command may still need them. */
+  /** How long any further entry stays after its last use, because a running command may still need it. */
   readonly inUseMs: number;
 }
 
-/** A folder in the user's cache, with one entry for each project. */
+/** Returns the path of a folder in the user's cache. Such a folder has one entry for each project. */
 export function userCache(env: NodeJS.ProcessEnv, name: string): string {
   return join(env['XDG_CACHE_HOME'] || join(env['HOME'] || homedir(), '.cache'), 'quorate', name);
 }
@@ -20,11 +20,13 @@ export function userCache(env: NodeJS.ProcessEnv, name: string): string {
 export async function trimUserCache(folder: string, { entries, ttlMs, inUseMs }: CacheLimits): Promise<void> {
   const found = await Array.fromAsync(await readdir(folder), async (name) => {
     const path = join(folder, name);
-    // Another run may have removed it.
+    // Another command may have removed the entry since it was listed.
     const stats = await stat(path).catch(() => null);
     return stats === null ? [] : [{ path, ageMs: Date.now() - stats.mtimeMs }];
   });
   const newestFirst = found.flat().toSorted((a, b) => a.ageMs - b.ageMs);
-  for (const [at, { path, ageMs }] of newestFirst.entries())
-    if (ageMs > (at < entries ? ttlMs : inUseMs)) await rm(path, { recursive: true, force: true });
+  for (const [rank, { path, ageMs }] of newestFirst.entries()) {
+    const maxAgeMs = rank < entries ? ttlMs : inUseMs;
+    if (ageMs > maxAgeMs) await rm(path, { recursive: true, force: true });
+  }
 }

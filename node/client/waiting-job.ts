@@ -3,9 +3,9 @@ import type { QuorateClient } from '../../src/client/client.ts';
 import { ApiError } from '../../src/client/http/client-error.ts';
 
 /**
- * The fields for the spec of a job that this program is going to wait for. Inside a job they name that job, which then
- * lends its processors whichever token is used. They are empty if the job belongs to another cluster, if the token cannot
- * see it, or if the cluster does not lend yet.
+ * Returns the fields to add to the spec of a job that this program is going to wait for. Inside a job, they name that
+ * job, which then lends its processors whichever token is used. They are empty if that job belongs to another cluster,
+ * if the token cannot see it, or if the cluster does not support lending yet.
  */
 export async function awaitedHere(
   { jobs }: Pick<QuorateClient, 'jobs'>,

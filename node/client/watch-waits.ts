@@ -7,12 +7,12 @@ const LISTED_JOBS = 16;
 export type FindAwaited = (signal: AbortSignal) => Awaited | Promise<Awaited>;
 
 interface WatchOptions {
-  /** As for `WaitNotices`. By default, a delay is reported when it is seen for the second time. */
+  /** The patience of `WaitNotices`. By default, a delay is reported when it is seen for the second time. */
   readonly patienceMs?: number;
   readonly onNotice: (notice: WaitNotice) => void;
 }
 
-/** Reports why jobs do not start, until it is disposed. It ignores errors, which the wait itself reports. */
+/** Reports why jobs do not start, until the result is disposed. */
 export function watchWaits(
   { jobs }: QuorateClient,
   find: FindAwaited,
@@ -20,6 +20,7 @@ export function watchWaits(
 ): Disposable {
   const stop = new AbortController();
   const { signal } = stop;
+  // Errors are ignored, because the caller's own wait reports them.
   const notices = new WaitNotices((id) => jobs.explain(id, { signal }).catch(() => null), { patienceMs });
   let checking: Promise<void> | null = null;
   const check = async (): Promise<void> => {
@@ -28,6 +29,7 @@ export function watchWaits(
     }
   };
   const timer = setInterval(() => {
+    // A failed check is ignored for the same reason, and the next interval tries again.
     checking ??= check()
       .catch(() => undefined)
       .finally(() => (checking = null));
@@ -40,11 +42,12 @@ export function watchWaits(
   };
 }
 
-/** @param ids read again for each check */
+/** Returns a `FindAwaited` for the given jobs. The iterable is read again for each check, so it may change. */
 export function awaitedJobs(ids: Iterable<string>): FindAwaited {
   return () => ({ jobs: Array.from(ids, (id) => ({ id })) });
 }
 
+/** Returns a `FindAwaited` that lists some of the jobs of a group that have not started. */
 export function awaitedGroup({ groups, jobs }: QuorateClient, group: string): FindAwaited {
   return async (signal) => {
     const { counts } = await groups.get(group, { signal });

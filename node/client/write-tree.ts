@@ -14,13 +14,13 @@ export interface TreeItem {
   readonly target?: string;
 }
 
-/** Files that are read at the same time. */
+/** The number of files that are downloaded at the same time. */
 const READ_AT_ONCE = 8;
 
 /**
  * Writes files, folders and links into an empty folder. Links are written last, so that nothing is written through one.
- * @param items each folder before what is in it
- * @param read the content and the permissions of a file
+ * @param items the entries, with each folder before its contents
+ * @param read returns the content and the permissions of a file
  */
 export async function writeTree<Item extends TreeItem>(
   folder: string,
@@ -61,7 +61,10 @@ export async function writeTree<Item extends TreeItem>(
   for (const { path, target = '' } of links) await symlink(target, join(folder, path));
 }
 
-/** The permissions of a new file, of which the system removes the bits of the umask. @param mode null for the default */
+/**
+ * Returns the permissions for a new file, from which the system then removes the bits of the umask.
+ * @param mode the stored mode, or null for the default
+ */
 export function permissionsOf(executable: boolean, mode: number | null): number {
   if (mode !== null) return mode & 0o777;
   return executable ? 0o777 : 0o666;
@@ -75,7 +78,7 @@ export interface Outputs {
 }
 
 interface Destination extends CallOptions {
-  /** An empty one. */
+  /** An existing, empty folder. */
   readonly folder: string;
   readonly onWritten?: () => void;
   /** The path of the only file to write. */
@@ -83,7 +86,7 @@ interface Destination extends CallOptions {
 }
 
 /**
- * The outputs to download. They name their attempt, because another one may start during the download.
+ * Returns a reference to the outputs of a job. It names the attempt, because another one may start during the download.
  * @throws Rejection `wrongState` if the job or the attempt has not ended, `gone` if its outputs were not kept
  */
 export function outputsOf(client: QuorateClient, job: JobView, wanted?: number): Outputs {
@@ -109,7 +112,7 @@ export async function writeOutputs(
   await writeTree(folder, items(), read, onWritten);
 }
 
-/** With its hash, the download of a file can continue at another node. */
+/** Opens an output file. If its hash is known, an interrupted download can continue at another node. */
 export async function readOutput(
   { client, id, query }: Outputs,
   { path, hash }: Pick<OutputItem, 'path' | 'hash'>,

@@ -4,16 +4,18 @@ import { dirname, join, resolve } from 'node:path';
 import { UsageError } from './usage-error.ts';
 
 /**
- * Writes the file completely or not at all. It replaces an existing file, or the target of a link. The bytes are written
- * directly to anything that is not a regular file, such as `/dev/stdout`. @returns how many bytes were written
+ * Writes the file completely or not at all. It replaces an existing file, or the target of a link. The bytes are
+ * written directly to anything that is not a regular file, such as `/dev/stdout`.
+ * @returns the number of bytes that were written
  */
 export async function writeWhole(
   path: string,
   bytes: AsyncIterable<Uint8Array>,
   { mode = 0o666 }: { readonly mode?: number } = {},
 ): Promise<number> {
+  // A path that cannot be examined is treated as new. If it is unusable, creating the file reports that.
   const before = await stat(path).catch(() => null);
-  // Reported before the content is received.
+  // A folder is refused before any content is received.
   if (before?.isDirectory()) throw new UsageError(`${path} is a folder`, 'specify a file');
   let size = 0;
   async function* counted(): AsyncGenerator<Uint8Array, void> {
@@ -35,14 +37,19 @@ export async function writeWhole(
     await rename(part, target);
     return size;
   } catch (error) {
+    // The original error matters more than a failure to close the file.
     await file.close().catch(() => undefined);
     await rm(part, { force: true });
     return errorAbout(path)(error);
   }
 }
 
-/** Creates the folder with the content that `fill` writes, or not at all. @throws UsageError if the path exists */
+/**
+ * Creates a folder with the content that `fill` writes, completely or not at all.
+ * @throws UsageError if the path exists
+ */
 export async function makeWhole(path: string, fill: (folder: string) => Promise<void>): Promise<void> {
+  // A path that cannot be examined is treated as absent. If it is unusable, creating the folder reports that.
   if ((await lstat(path).catch(() => null)) !== null)
     throw new UsageError(`${path} already exists`, 'specify a folder that does not exist yet');
   const part = partOf(path);
@@ -56,12 +63,12 @@ export async function makeWhole(path: string, fill: (folder: string) => Promise<
   }
 }
 
-/** A hidden path on the same file system, which no other download uses. */
+/** Returns a unique hidden path beside the given one, and therefore on the same file system. */
 function partOf(path: string): string {
   return join(dirname(resolve(path)), `.quorate-${randomUUID()}.part`);
 }
 
-/** Throws the error with the path that the user gave instead of that of the temporary file. */
+/** Returns a handler that throws a system error with the path that the user gave, instead of the temporary one. */
 function errorAbout(path: string): (error: unknown) => never {
   return (error) => {
     if (error instanceof Error && 'syscall' in error) throw Object.assign(error, { path });

@@ -14,19 +14,19 @@ const LEASE = formatDuration(LIMITS.holdLeaseMs);
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const POLL_MS = 300;
 const CAPACITY_POLL_MS = 2000;
-/** After this time, the release is left to the lease. */
+/** How long to wait for the devices to be released. After that, the expiry of the lease releases them. */
 const RELEASE_MS = 10_000;
-/** Leaves the scheduler time to give released devices to the jobs that have waited for them. */
+/** The pause between rounds, in which the scheduler can give the released devices to jobs that wait for them. */
 const GIVE_WAY_MS = 2000;
-/** How long a part of the devices is kept while the rest is busy. The time doubles with each round, up to the second value. */
+/** How long some of the devices are kept while the others are busy. The time doubles each round, up to `last`. */
 const PATIENCE_MS = { first: 10_000, last: 300_000 };
 
 export interface DevicesRequest {
   readonly count: number;
-  /** Applies to the job of each device. */
+  /** The settings for the job that holds each device. */
   readonly spec: Pick<JobSpec, 'name' | 'project' | 'queue' | 'priority' | 'constraints'>;
   readonly timeoutMs: number;
-  /** Replaces the patience of the first round. */
+  /** The time that replaces `PATIENCE_MS.first`. */
   readonly patienceMs?: number;
   readonly signal: AbortSignal;
   /** Receives the reason of a delay, whenever that changes. */
@@ -40,7 +40,7 @@ export interface AcquiredDevices extends AsyncDisposable {
 
 /**
  * Waits until this program holds all the devices at once. They may be on several machines, so each needs its own job.
- * Two programs could then wait for ever, each with a part of what it needs. To prevent that, a program that gets only a
+ * Two programs could then deadlock, each holding a part of what it needs. To prevent that, a program that gets only a
  * part releases it after a random time, and begins again.
  * @throws Rejection `infeasible` after the timeout; `wrongState` if a job fails or is cancelled
  */
@@ -79,7 +79,10 @@ function holderSpec({ spec }: DevicesRequest): JobSpec {
   };
 }
 
-/** A request that cannot be met must not keep the existing devices from others. */
+/**
+ * Waits until the cluster has enough matching devices, whether busy or not. A request that cannot be met must not keep
+ * the existing devices from other users.
+ */
 async function untilEnoughExist(client: QuorateClient, request: DevicesRequest): Promise<void> {
   const { count, signal, onNotice } = request;
   const body = { ...holderSpec(request), infeasible: 'refuse' } as const;
@@ -97,7 +100,7 @@ async function untilEnoughExist(client: QuorateClient, request: DevicesRequest):
   }
 }
 
-/** @returns null if the devices were released again */
+/** Makes one attempt to hold all the devices. Returns null if it has released them again. */
 async function tryToAcquire(
   client: QuorateClient,
   request: DevicesRequest,

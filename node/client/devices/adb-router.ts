@@ -15,16 +15,19 @@ const TRANSPORT_ID_BYTES = 8;
 /** The width of the first column of `adb devices -l`. */
 const SERIAL_COLUMNS = 22;
 const FORWARD = /^forward:(?<norebind>norebind:)?tcp:(?<port>\d{1,5});(?<remote>(?:tcp|local\w*|jdwp):[!-~]{1,255})$/;
-/** These need no device, so the adb port of any job can answer or refuse them. */
+/** Matches the requests that need no device, so that the adb port of any job can answer or refuse them. */
 const ABOUT_SERVER = /^(?:version|host-features|kill|server-status)$|^(?:connect|disconnect|pair|mdns):/;
-/** Each run of adb asks for the version, and must not fail because the machine of another device has just died. */
+/**
+ * The requests whose answers are cached. Each run of adb asks for the version, and must not fail because the machine of
+ * another device has just died.
+ */
 const REMEMBERED = ['version', 'host-features'];
 const NO_REVERSE = 'quorate hold does not support adb reverse, because the device is on another machine';
 
 /** One connection of an adb client. */
 interface Session {
   readonly client: AdbConnection;
-  /** Aborts when the client has left or has its whole answer. */
+  /** A signal that aborts when the client has left or has received its whole answer. */
   readonly ended: AbortSignal;
 }
 
@@ -46,7 +49,11 @@ export class AdbRouter implements Disposable {
     this.#server.maxConnections = LIMITS.holdConnections;
   }
 
-  /** @param port 0 for any free one @returns the port @throws UsageError */
+  /**
+   * Starts listening on loopback, and returns the actual port.
+   * @param port the port to use, or 0 for any free one
+   * @throws UsageError
+   */
   async listen(port: number): Promise<number> {
     try {
       await once(this.#server.listen(port, LOOPBACK), 'listening');
@@ -58,14 +65,14 @@ export class AdbRouter implements Disposable {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** Returns once the state of each device is known. Disposal releases the devices. */
+  /** Starts offering the devices, and resolves once the state of each is known. Disposal releases the devices. */
   async show(devices: readonly HeldDevice[]): Promise<void> {
     this.#devices = devices;
     await Promise.all(devices.map((device) => device.track(() => this.#changes.emit('change'))));
     await Promise.all(REMEMBERED.map((command) => this.#remember(command)));
   }
 
-  /** After a failure, each such request is passed on instead. */
+  /** Caches the answer to a request. If that fails, each such request is passed on to a device instead. */
   async #remember(command: string): Promise<void> {
     const closed = new AbortController();
     try {
@@ -138,7 +145,7 @@ export class AdbRouter implements Disposable {
     else this.#finish(session, answer);
   }
 
-  /** @returns null if the request is for the machine of the device */
+  /** Returns the router's own answer to a request, or null if the request is for the machine of the device. */
   async #answerHere(command: string, select: () => HeldDevice): Promise<string | null> {
     if (/^devices(?:-l)?$/.test(command)) return `OKAY${adbMessage(this.#list(command))}`;
     const remembered = this.#remembered.get(command);
@@ -150,7 +157,7 @@ export class AdbRouter implements Disposable {
     return `OKAYOKAY${await this.#changeForwards(command, select)}`;
   }
 
-  /** @returns the rest of the answer */
+  /** Adds or removes forwarded ports, and returns the part of the answer after the two OKAYs. */
   async #changeForwards(command: string, select: () => HeldDevice): Promise<string> {
     const { norebind, port, remote } = FORWARD.exec(command)?.groups ?? {};
     if (remote !== undefined) {
@@ -191,7 +198,10 @@ export class AdbRouter implements Disposable {
     return lines.join('');
   }
 
-  /** @throws AdbFailure in the words of a real server, which tools recognise */
+  /**
+   * Returns the device that the selector names.
+   * @throws AdbFailure with the message of a real adb server, which tools recognise
+   */
   #select(selector: Selector): HeldDevice {
     const held = this.#devices.filter(({ isReleased }) => !isReleased);
     if (selector.by === 'serial') {
@@ -205,7 +215,7 @@ export class AdbRouter implements Disposable {
     return device;
   }
 
-  /** Prefers a device whose machine is known to answer. */
+  /** Returns a held device, preferably one whose machine is known to answer. */
   #anyDevice(): HeldDevice {
     const held = this.#devices.filter(({ isReleased }) => !isReleased);
     const device = held.find(({ description }) => description !== null) ?? held[0];
@@ -217,7 +227,9 @@ export class AdbRouter implements Disposable {
     return remoteId * this.#devices.length + this.#devices.indexOf(device);
   }
 
-  /** Each job has one device, so a request to its adb port needs no serial number. */
+  /**
+   * Returns the prefix for a request to the adb port of a job. Each job has one device, so it needs no serial number.
+   */
   #hostPrefix(selector: Selector): string {
     if (selector.by === 'id') return `host-transport-id:${Math.floor(selector.id / this.#devices.length)}`;
     return selector.by === 'type' && selector.type !== 'any' ? `host-${selector.type}` : 'host';

@@ -15,7 +15,10 @@ export interface DevicePort {
   readonly port: number;
 }
 
-/** @throws Rejection `notSupported` if the job has no adb port */
+/**
+ * Asks a job for its adb port and the serial number of its device.
+ * @throws Rejection `notSupported` if the job has no adb port
+ */
 export async function findDevicePort({ jobs }: QuorateClient, job: string, signal: AbortSignal): Promise<DevicePort> {
   const command = ['sh', '-c', 'echo "$ADB_SERVER_SOCKET $ANDROID_SERIAL"'];
   const chunks = await Array.fromAsync((await jobs.exec(job, { command, signal })).output);
@@ -27,8 +30,9 @@ export async function findDevicePort({ jobs }: QuorateClient, job: string, signa
 }
 
 /**
- * The serial number under which a device is shown here. Several machines may use the same one. Tools also take
- * `emulator-5554` for an emulator of their own machine, and would connect to its console.
+ * Returns the serial number under which a device is shown on this machine. It gets a prefix if another device has the
+ * same number. An emulator always gets one, because tools would take `emulator-5554` for an emulator of their own
+ * machine and connect to its console.
  */
 export function localSerial(device: DevicePort, all: readonly DevicePort[]): string {
   const isShared = all.some((other) => other !== device && other.serial === device.serial);
@@ -40,7 +44,7 @@ export function localSerial(device: DevicePort, all: readonly DevicePort[]): str
 /** The device of a running job, as this machine reaches it through the cluster. */
 export class HeldDevice {
   readonly job: string;
-  /** The result of `localSerial`. */
+  /** The serial number that is shown on this machine, as `localSerial` returns it. */
   readonly serial: string;
   readonly #client: QuorateClient;
   readonly #port: number;
@@ -54,7 +58,7 @@ export class HeldDevice {
     this.#port = port;
   }
 
-  /** What `adb devices -l` prints after the serial number; null while the device is unplugged or out of reach. */
+  /** What `adb devices -l` prints after the serial number, or null while the device is unplugged or unreachable. */
   get description(): string | null {
     return this.#description;
   }
@@ -69,7 +73,7 @@ export class HeldDevice {
   }
 
   /**
-   * Connects to the adb port of the job, which refuses all that could reach another device.
+   * Connects to the adb port of the job, which refuses every request that could reach another device.
    * @param closed ends the connection
    * @throws AdbFailure
    */
@@ -87,8 +91,8 @@ export class HeldDevice {
   }
 
   /**
-   * Keeps `description` current until the release, so that a machine that hangs delays no list of devices.
-   * @returns once the first description is known
+   * Keeps `description` current until the device is released, so that a machine that hangs does not delay the list of
+   * devices. Resolves once the first description is known.
    * @throws Rejection `wrongState` if the first connection fails
    */
   async track(onChange: () => void): Promise<void> {

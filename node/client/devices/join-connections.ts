@@ -3,8 +3,8 @@ import type { AdbConnection } from '../../platform/net/adb-connection.ts';
 import { resetSocket } from '../../platform/reset-socket.ts';
 
 /**
- * Copies bytes in both directions until the device has ended its own, which in adb ends the whole stream. A failure
- * resets the local connection, so that a part of the data is not taken for all of it.
+ * Copies bytes in both directions until the device ends its side, which in adb ends the whole stream. A failure resets
+ * the local connection, so that partial data is not mistaken for complete data.
  */
 export async function joinConnections(local: AdbConnection, device: AdbConnection<Duplex>): Promise<void> {
   void copyInput(local, device);
@@ -16,9 +16,13 @@ export async function joinConnections(local: AdbConnection, device: AdbConnectio
   }
 }
 
-/** Reads all input, also if nothing accepts it, because closing a socket with unread input discards its last output. */
+/**
+ * Copies the client's input to the device. It reads all input even if no device accepts it, because closing a socket
+ * with unread input discards its last output.
+ */
 export async function copyInput(local: AdbConnection, device: AdbConnection<Duplex> | null): Promise<void> {
   try {
+    // A failed write is ignored, so that the rest of the input is still read.
     for await (const bytes of local.bytes.rest()) await device?.write(bytes).catch(() => {});
     device?.socket.end();
   } catch {

@@ -20,12 +20,18 @@ interface Forward {
   target: Target;
 }
 
-/** The ports of `adb forward`. They belong on the machine of the tool, so the adb server of the device never sees them. */
+/**
+ * The ports of `adb forward`. They must listen on the machine of the tool, so the device's adb server never sees them.
+ */
 export class LocalForwards {
   readonly #byPort = new Map<number, Forward>();
   readonly #sockets = new Set<Socket>();
 
-  /** @param port 0 for any free one @returns the port @throws AdbFailure */
+  /**
+   * Forwards a local port to the target, and returns the actual port.
+   * @param port the port to listen on, or 0 for any free one
+   * @throws AdbFailure
+   */
   async add(port: number, target: Target, ifBound: 'rebind' | 'refuse'): Promise<number> {
     const existing = this.#byPort.get(port);
     if (existing !== undefined) {
@@ -52,7 +58,10 @@ export class LocalForwards {
     return bound;
   }
 
-  /** @throws AdbFailure */
+  /**
+   * Stops forwarding a port.
+   * @throws AdbFailure if the port is not forwarded
+   */
   remove(port: number): void {
     const forward = this.#byPort.get(port);
     if (forward === undefined) throw new AdbFailure(`listener 'tcp:${port}' not found`);
@@ -64,7 +73,7 @@ export class LocalForwards {
     for (const port of this.#byPort.keys()) this.remove(port);
   }
 
-  /** The text of `adb forward --list`. */
+  /** Returns the text of `adb forward --list`. */
   list(): string {
     const lines = Array.from(
       this.#byPort,

@@ -2,11 +2,11 @@
 export type Selector =
   | { readonly by: 'serial'; readonly serial: string }
   | { readonly by: 'id'; readonly id: number }
-  /** `any`, `usb` or `local`. */
+  /** The type is `any`, `usb` or `local`. */
   | { readonly by: 'type'; readonly type: string };
 
 export type RoutedRequest =
-  /** The next request is for that device. `tport` answers with its transport id. */
+  /** The next request is for the selected device. `tport` is also answered with the device's transport id. */
   | { readonly kind: 'transport' | 'tport'; readonly selector: Selector }
   | { readonly kind: 'host'; readonly selector: Selector; readonly command: string }
   /** A service of a device, such as `shell:ls`. */
@@ -14,11 +14,13 @@ export type RoutedRequest =
 
 const SWITCH =
   /^host:(?:(?:transport|tport:serial):(?<serial>.+)|transport-id:(?<id>\d{1,15})|(?:transport-|tport:)(?<type>any|usb|local))$/;
-/** A serial number may end in a port, or be an IPv6 address in brackets. */
+/** Matches a request to the server. Its serial number may end in a port, or be an IPv6 address in brackets. */
 const TO_HOST =
   /^host(?:-serial:(?<serial>[^:[]*(?:\[[^\]]*\])?(?::\d+)?)|-transport-id:(?<id>\d{1,15})|-(?<type>usb|local))?:(?<command>.*)$/s;
 
-/** Reads only as much as is needed to choose a device. The adb port of its job decides what is allowed. */
+/**
+ * Parses only as much of a request as is needed to choose a device. The adb port of its job decides what is allowed.
+ */
 export function parseRoutedRequest(text: string): RoutedRequest {
   const switched = SWITCH.exec(text)?.groups;
   if (switched !== undefined)
