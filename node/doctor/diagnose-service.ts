@@ -10,12 +10,18 @@ import { type Finding, ok, orSkipped, problem, repair, type Repair, warning, wor
 type Findings = Pick<Diagnosis, 'machine' | 'cluster'>;
 type Variables = Readonly<Record<string, string | undefined>>;
 
-/** These say when the service runs and what happens around it, not what its processes can do. */
+/**
+ * Matches the settings that say when the service runs and what happens around it. The copy omits them, because they do
+ * not affect what its processes can do.
+ */
 const LIFE_CYCLE =
   /^(?:Exec(?:Condition|Start|Reload|Stop)|Restart|Timeout|Watchdog|StartLimit|RemainAfterExit|PIDFile|BusName|Sockets|FailureAction)/;
-/** The one command of the unit that the copy needs too. */
+/** Matches the only command of the unit that the copy needs too. */
 const CREATE_SUBGROUP = /\/subgroup create$/;
-/** With these, the caller names the cluster to check. For a worker they would replace its settings. */
+/**
+ * The variables with which the caller names the cluster to check. A worker does not get them, because they would
+ * replace its own settings.
+ */
 const CLUSTER_VARIABLES = ['QUORATE_URL', 'QUORATE_TOKEN'];
 
 /** A command that starts a node or worker, with what precedes it and its flags. */
@@ -26,7 +32,7 @@ const OFFLINE = /^quorate (?:rejoin|recover) /;
 const DIAGNOSTIC = /^(?:quorate doctor|podman) /;
 /** Both services are offered the first free range of subordinate ids, so a worker takes the one after it. */
 const WORKER_IDS_OFFSET = 65_536;
-/** What the runner process tries only when it starts. */
+/** The checks for features that the runner process tries only when it starts. */
 const TRIALS = new Set(['sandbox', 'image', 'limits']);
 
 /**
@@ -55,7 +61,7 @@ export async function diagnoseService(
   }
   const machine = [
     stateFinding(service),
-    // The unit forbids the system call.
+    // The clock is checked in this process, because the unit forbids the system call.
     ...(await orSkipped(['clock'], async () => [await checkClock()])),
     ...found.machine.filter(({ check }) => check !== 'clock').map((one) => forService(one, service)),
   ];
@@ -71,7 +77,7 @@ function stateFinding({ name, state }: InstalledService): Finding {
 
 async function runInCopy(service: InstalledService, env: Variables, signal: AbortSignal): Promise<Findings> {
   await using cleanUp = new AsyncDisposableStack();
-  // Only root can enter it. systemd opens the files before it changes the user.
+  // Only root can enter this folder. That suffices, because systemd opens the files before it changes the user.
   const folder = await mkdtemp('/run/quorate-doctor-');
   cleanUp.defer(() => rm(folder, { recursive: true }));
   const variables = CLUSTER_VARIABLES.flatMap((name) => (env[name] ? `${name}=${word(env[name])}\n` : []));
@@ -80,15 +86,21 @@ async function runInCopy(service: InstalledService, env: Variables, signal: Abor
   const file = `/run/systemd/system/${unit}`;
   await writeFile(file, doctorUnit(service, folder));
   cleanUp.defer(() => rm(file));
+  // A failure to stop the copy must not hide the report, or the error that explains its absence.
   cleanUp.defer(async () => void (await systemctl(['stop', unit]).catch(() => '')));
   const failure = await systemctl(['start', unit], signal).then(() => 'there is no report', errorMessage);
+  // A copy that failed to start may not have created its files, which then count as empty.
   const read = (name: string): Promise<string> => readFile(`${folder}/${name}`, 'utf8').catch(() => '');
   const report = await read('report');
   if (report === '') throw new Error(((await read('errors')) || failure).trim());
   return JSON.parse(report) as Findings;
 }
 
-/** @param folder for its variables and its output @throws Error if the service starts another program than Quorate */
+/**
+ * Returns the text of a unit that runs the doctor with the settings of the service.
+ * @param folder the folder for the unit's variables and output
+ * @throws Error if the service starts a program other than Quorate
+ */
 export function doctorUnit(service: InstalledService, folder: string): string {
   const start = unitSetting(service, 'ExecStart');
   const doctor = start.replace(new RegExp(`(?<=quorate)\\s+${service.command}(?!\\S)`), ' doctor$& --json');
@@ -97,7 +109,7 @@ export function doctorUnit(service: InstalledService, folder: string): string {
     ...service.settings.filter(([name, value]) => !LIFE_CYCLE.test(name) || CREATE_SUBGROUP.test(value)),
     ['Type', 'oneshot'],
     ['ExecStart', doctor],
-    // The exit code for a problem.
+    // The doctor exits with 1 if it finds a problem, which is not a failure of the unit.
     ['SuccessExitStatus', '1'],
     ['KillMode', 'mixed'],
     ['RuntimeDirectoryPreserve', 'yes'],
@@ -105,15 +117,15 @@ export function doctorUnit(service: InstalledService, folder: string): string {
     ['StandardOutput', `file:${folder}/report`],
     ['StandardError', `file:${folder}/errors`],
   ];
-  // These specifiers would stand for the name of the copy.
+  // These specifiers are expanded here, because systemd would replace them with the name of the copy.
   const names: Variables = { '%n': `${service.name}.service`, '%N': service.name, '%p': service.name };
   const lines = settings.map(([name, value]) => `${name}=${value.replaceAll(/%./g, (one) => names[one] ?? one)}\n`);
   return `[Unit]\nCollectMode=inactive-or-failed\n[Service]\n${lines.join('')}`;
 }
 
 /**
- * Rewrites a repair for a terminal into one that root can apply to a service. A start or a recovery by root would leave
- * files in the data folder that the service cannot open.
+ * Rewrites a repair that is meant for a terminal into one that root can apply to a service. A start or a recovery by
+ * root would leave files in the data folder that the service cannot open.
  */
 export function forService(finding: Finding, service: InstalledService): Finding {
   if (!('repair' in finding)) return finding;
@@ -123,7 +135,7 @@ export function forService(finding: Finding, service: InstalledService): Finding
   if (state !== 'running' || commands.every((command) => DIAGNOSTIC.test(command))) {
     return { ...finding, repair: { how, commands } };
   }
-  // Only the first of these ends the runner process.
+  // A restart alone would leave the runner process running, so the service is killed first.
   const restart = [`systemctl kill ${name}`, `systemctl restart ${name}`] as const;
   const [first, ...rest] = [...commands.filter((command) => !/^systemctl (?:kill|restart) /.test(command)), ...restart];
   return { ...finding, repair: repair(`${how}; the restart queues running jobs again`, first, ...rest) };
@@ -159,7 +171,7 @@ function commandsFor(command: string, service: InstalledService): readonly strin
     return [command.replaceAll(/\b\d{6,}\b/g, (id) => String(Number(id) + WORKER_IDS_OFFSET))];
   }
   const [, , started, others, flags = ''] = START.exec(command) ?? [];
-  // A worker's doctor also has repairs for members.
+  // The doctor of a worker also suggests repairs for members, and those stay unchanged.
   if (started !== service.command) return [command];
   const restart = `systemctl restart ${name}`;
   if (others === undefined) return [restart];

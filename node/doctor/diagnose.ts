@@ -20,15 +20,19 @@ import type { RunningRunner } from './machine/jobs.ts';
 import { checkJoin, checkMembership } from './machine/join.ts';
 import { type Finding, ok, orSkipped, problem, repair, skipped, warning } from './report/finding.ts';
 
+/** The findings about a machine and its cluster. */
 export interface Diagnosis {
   readonly machine: readonly Finding[];
   readonly cluster: readonly Finding[];
-  /** For a bundle. Null if no node answered. */
+  /** What was read from the cluster, which a bundle includes, or null if no node answered. */
   readonly facts: ClusterFacts | null;
   readonly client: QuorateClient | null;
 }
 
-/** @param access a string says why there is no cluster to check */
+/**
+ * Checks a cluster.
+ * @param access how to reach the cluster, or the reason why there is none to check
+ */
 export async function diagnoseCluster(access: ClusterAccess | string): Promise<Diagnosis> {
   if (typeof access === 'string') return { machine: [], cluster: clusterSkipped(access), facts: null, client: null };
   const { findings, facts, client } = await reachCluster(access);
@@ -40,6 +44,7 @@ export async function diagnoseCluster(access: ClusterAccess | string): Promise<D
   return withMore(clusterFindings(facts, { version: VERSION, now: Date.now() }));
 }
 
+/** Checks this machine for a node with the given configuration, and then reports on its cluster. */
 export async function diagnoseNode(
   config: NodeConfig,
   access: ClusterAccess | string,
@@ -79,11 +84,13 @@ export async function diagnoseNode(
       facts === null || facts.view instanceof Error ? [] : checkMembership(dataDir, facts.view),
     )),
   ];
-  // The node reports some of these too, but only the check of its machine knows the repair.
+  // The node also reports some of these findings. Its copies are dropped, because only the local check knows the
+  // repair.
   const repeated = new Set(here.map(({ detail }) => `${self}: ${detail}`));
   return { machine: here, cluster: cluster.filter(({ detail }) => !repeated.has(detail)), facts, client };
 }
 
+/** Checks this machine for a worker with the given configuration, and the addresses and token that it would use. */
 export async function diagnoseWorker(config: WorkerConfig, signal: AbortSignal): Promise<Diagnosis> {
   const { dataDir, poolToken } = config;
   const options = { ...config, trust: 'quorate worker … --ca FILE' };

@@ -1,4 +1,4 @@
-// Diagnoses a machine or a cluster.
+// The doctor diagnoses a machine or a cluster, and suggests repairs.
 export type { ClusterAccess } from './cluster/reach-cluster.ts';
 export { diagnoseService } from './diagnose-service.ts';
 export { diagnoseCluster, diagnoseNode, diagnoseWorker, type Diagnosis } from './diagnose.ts';

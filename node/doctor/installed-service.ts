@@ -6,7 +6,7 @@ import { defaultDataDir, SETTING_NAMES, variableOf } from '../server/config/inde
 
 /** The units of the packages, by the command that they run. */
 const UNITS = { up: 'quorate', worker: 'quorate-worker' } as const;
-/** Also limits the checks inside a unit. */
+/** The timeout of a `systemctl` command. It also limits the checks that run inside a unit. */
 const SYSTEMCTL_MS = 10 * 60_000;
 
 /** Flags that are not settings of a node or worker. */
@@ -14,13 +14,14 @@ const OWN_FLAGS = new Set(['json', 'bundle', 'log']);
 
 export type UnitSetting = readonly [name: string, value: string];
 
+/** A systemd service that one of the packages has installed. */
 export interface InstalledService {
   readonly command: keyof typeof UNITS;
-  /** Without `.service`. */
+  /** The name of the unit, without `.service`. */
   readonly name: string;
-  /** `unused`: it is neither enabled nor was it started. */
+  /** The state of the service. `unused` means that it is neither enabled nor started. */
   readonly state: 'running' | 'stopped' | 'unused';
-  /** The section [Service] of its unit and then of its drop-ins. */
+  /** The settings in the section [Service] of the unit, followed by those of its drop-ins. */
   readonly settings: readonly UnitSetting[];
 }
 
@@ -30,20 +31,22 @@ export interface DoctorCall {
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-/** Null if systemd does not have it, or if this process lacks the rights to examine it. */
+/** Returns the service, or null if systemd does not have it or this process lacks the rights to examine it. */
 async function findService(command: InstalledService['command']): Promise<InstalledService | null> {
-  // See sd_booted(3).
+  // The folder exists only if systemd manages this machine; see sd_booted(3).
   if (process.getuid?.() !== 0 || !existsSync('/run/systemd/system')) return null;
   const name = UNITS[command];
+  // If systemd cannot be asked, the service counts as not installed.
   const shown = await systemctl(['show', '--property=LoadState,ActiveState,UnitFileState', name]).catch(() => '');
   const has = (line: string): boolean => shown.split('\n').includes(line);
   if (!has('LoadState=loaded')) return null;
   const isUnused = has('ActiveState=inactive') && !has('UnitFileState=enabled');
-  const state = has('ActiveState=active') ? 'running' : isUnused ? 'unused' : 'stopped';
+  const inactiveState = isUnused ? 'unused' : 'stopped';
+  const state = has('ActiveState=active') ? 'running' : inactiveState;
   return { command, name, state, settings: serviceSettings(await systemctl(['cat', name])) };
 }
 
-/** @param text of unit files, see systemd.syntax(7) */
+/** Returns the settings of the section [Service] in the text of unit files; see systemd.syntax(7). */
 export function serviceSettings(text: string): readonly UnitSetting[] {
   const lines = text
     .replaceAll(/^[ \t]*[#;].*\r?\n/gm, '')
@@ -58,17 +61,17 @@ export function serviceSettings(text: string): readonly UnitSetting[] {
   });
 }
 
-/** The value that applies; empty if there is none. */
+/** Returns the last value of a setting, which is the one that applies, or an empty string if there is none. */
 export function unitSetting({ settings }: InstalledService, name: string): string {
   return settings.findLast(([other]) => other === name)?.[1] ?? '';
 }
 
-/** Null if its command does not name one. */
+/** Returns the data folder that the service's command names, or null if it names none. */
 export function serviceDataDir(service: InstalledService): string | null {
   return /\s--data[=\s]+(\/\S+)/.exec(unitSetting(service, 'ExecStart'))?.[1] ?? null;
 }
 
-/** Its variables, as far as they are needed to find secrets: escapes are not resolved. */
+/** Returns the variables of the service, as exactly as is needed to find secrets. Escapes are not resolved. */
 export function serviceVariables({ settings }: InstalledService): Record<string, string | undefined> {
   const lines = settings.flatMap(([name, value]) => {
     if (name === 'Environment')
@@ -79,13 +82,18 @@ export function serviceVariables({ settings }: InstalledService): Record<string,
   return parseEnv(lines.join('\n'));
 }
 
-/** @returns the standard output @throws Error with the message of systemctl */
+/**
+ * Runs `systemctl`, and returns its standard output.
+ * @throws Error with the message of systemctl
+ */
 export async function systemctl(args: readonly string[], signal?: AbortSignal): Promise<string> {
   const env = { PATH: process.env['PATH'] };
   return await readTool(['systemctl', ...args], { env, signal, timeoutMs: SYSTEMCTL_MS });
 }
 
-/** The services that a call of the doctor means. None if it describes a start in this terminal. */
+/**
+ * Returns the services that a call of the doctor should check, or none if the call describes a start in this terminal.
+ */
 export async function chooseServices(
   { command, flags: { data, ...flags }, env }: DoctorCall,
   find: typeof findService = findService,

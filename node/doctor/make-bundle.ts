@@ -11,13 +11,13 @@ import type { Diagnosis } from './diagnose.ts';
 import { createRedact, knownSecrets, type SecretSources } from './redact.ts';
 import { ANSWER_MS } from './report/reach.ts';
 
-/** How much of the end of each log a bundle has. */
+/** The number of bytes from the end of each log that a bundle includes. */
 const LOG_BYTES = 1024 * 1024;
 const FOLDER_ENTRIES_MAX = 200;
 const PROGRAMS = ['bwrap', 'pasta', 'crun', 'runc', 'podman'];
-/** Only their names are included. */
+/** Matches the variables that a bundle lists. It includes only their names. */
 const VARIABLES = /^(?:QUORATE_|OTEL_|AWS_|NODE_|(?:https?|no)_proxy$)/i;
-/** Their values are free text for other programs. */
+/** The settings whose values a bundle omits, because they are free text for other programs. */
 const OMITTED_SETTINGS = ['engines', 'devices', 'join'];
 
 export interface BundleSources extends SecretSources {
@@ -28,8 +28,8 @@ export interface BundleSources extends SecretSources {
 }
 
 /**
- * Collects what a bug report needs as one JSON document. It takes only the parts that are named here, none of which is
- * meant to contain a secret, and then removes secrets from them nevertheless.
+ * Collects what a bug report needs as one JSON document. It includes only the parts that are named here. None of them
+ * is meant to contain a secret, but secrets are removed from them nevertheless.
  * @throws a system error if one of `logs` cannot be read
  */
 export async function makeBundle(sources: BundleSources): Promise<string> {
@@ -61,7 +61,7 @@ export async function makeBundle(sources: BundleSources): Promise<string> {
   return `${JSON.stringify(createRedact(await knownSecrets(sources))(bundle), null, 2)}\n`;
 }
 
-/** The options of a driver may contain credentials. */
+/** Returns the part of a pool that a bundle includes. It omits the driver's options, which may contain credentials. */
 function poolPart({ name, state, manager, problem, mismatch, machines, settings }: PoolView): object {
   return { name, state, manager, problem, mismatch, machines, driver: settings.driver.kind };
 }
@@ -97,14 +97,18 @@ async function listFolder(folder: string): Promise<readonly string[]> {
   );
 }
 
-/** Without a line that was cut, because the rest of a token would not be recognised. @throws a system error */
+/**
+ * Returns the last lines of a log. A first line that was cut is dropped, because the rest of a token would not be
+ * recognised as one.
+ * @throws a system error
+ */
 async function lastLines(path: string): Promise<readonly string[]> {
   await using file = await open(path, 'r');
   const stats = await file.stat();
   if (!stats.isFile()) throw new UsageError(`${path} is not a regular file`, 'write the log to a file first');
   const position = Math.max(0, stats.size - LOG_BYTES);
   const { buffer, bytesRead } = await file.read(Buffer.alloc(stats.size - position), { position });
-  // The lines of a key in PEM are not recognised one by one.
+  // Lines of Base64 are masked here, because the redaction would not recognise a key in PEM line by line.
   const text = buffer.toString('utf8', 0, bytesRead).replaceAll(/^[A-Za-z0-9+/=]{16,}\r?$/gm, '***');
   return text
     .trimEnd()

@@ -6,11 +6,14 @@ import { MaskedTexts, SecretMask } from '../platform/secret-mask.ts';
 import { SECRET_FILE } from './machine/data-folder.ts';
 
 const MASK = '***';
-/** Of variables, settings and fields whose values may be secret. */
+/** Matches the names of variables, settings and fields whose values may be secret. */
 const SECRET_NAME = /token|secret|passw|passphrase|key|credential|authoriz|cookie|headers|join/i;
 const FIELD = '(?:token|secret|password|passphrase|key|credentials?|authorization|cookie)';
 
-/** Secrets that are recognised by their form. Each has a fixed start or a bounded one, so a search takes linear time. */
+/**
+ * Patterns for secrets that are recognised by their form, with their replacements. Each has a fixed or bounded start,
+ * so a search takes linear time.
+ */
 const FORMS: readonly (readonly [RegExp, string])[] = [
   [/-----BEGIN [A-Z ]{0,40}PRIVATE KEY-----[^]*?(?:-----END [A-Z ]{0,40}-----|$)/g, MASK],
   [/(qt_|qj1_|qjob_|qw_|qm_|qkey_|qlent_|gl[a-z]{2,5}-)[\w.-]{16,}/g, `$1${MASK}`],
@@ -19,22 +22,23 @@ const FORMS: readonly (readonly [RegExp, string])[] = [
   [/:\/\/[^\s/"]{1,2000}@/g, `://${MASK}@`],
   [/(:\/\/[^\s"?]{1,2000}\?)[^\s"]+/g, `$1${MASK}`],
   [new RegExp(String.raw`(${FIELD}": ?")(?:[^"\\]|\\.)+`, 'gi'), `$1${MASK}`],
-  // JSON inside a string of JSON.
+  // This pattern matches a field of JSON that is itself inside a JSON string.
   [new RegExp(String.raw`(${FIELD}\\": ?\\")(?:[^"\\]|\\\\\\"|\\[^"])+`, 'gi'), `$1${MASK}`],
   [/((?:token|secret|password|passphrase|key)=)[^\s"]+/gi, `$1${MASK}`],
-  // The variables of a device, which the refusal of its setting quotes.
+  // This pattern matches the variables of a device, which the error for an invalid device setting quotes.
   [/\b(env\.[\w.-]{1,200}=)[^"\n]+/g, `$1${MASK}`],
 ];
 
-/** Shorter parts of a file or of a list of headers are names, and not keys. */
+/** Matches the parts of a file or of a list of headers that may be keys. Shorter parts are names. */
 const PART = /[\w+/.~-]{16,}/g;
-/** In an address such as that of a proxy, which may have no scheme. */
+/** Matches the password in an address such as that of a proxy, which may have no scheme. */
 const PASSWORD = /^(?:\w+:\/\/)?[^\s:/]*:(?!\/\/)(\S+)@/;
 
+/** The places in which the doctor looks for secrets to remove from a bundle. */
 export interface SecretSources {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly dataDir: string | null;
-  /** As in a configuration file. */
+  /** The settings, in the form of a configuration file. */
   readonly settings: Readonly<Record<string, unknown>>;
   /** Tokens from flags. */
   readonly given: readonly string[];
@@ -47,7 +51,7 @@ export interface SecretSources {
 export function createRedact(known: Iterable<string>): (value: unknown) => unknown {
   const texts = new MaskedTexts(known);
   const redactText = (text: string): string => {
-    // In this order, because a token whose start was masked is not recognised.
+    // The patterns are applied first, because they would not recognise a token whose start was already masked.
     const rest = FORMS.reduce((left, [pattern, mask]) => left.replaceAll(pattern, mask), text);
     const mask = new SecretMask(texts);
     return Buffer.concat([mask.push(Buffer.from(rest)), mask.end()]).toString();
@@ -66,7 +70,7 @@ export function createRedact(known: Iterable<string>): (value: unknown) => unkno
   return redact;
 }
 
-/** The secrets that this process can read, and that a log or the message of another program might quote. */
+/** Returns the secrets that this process can read, and that a log or the message of another program might quote. */
 export async function knownSecrets({ env, dataDir, settings, given }: SecretSources): Promise<readonly string[]> {
   const variables = Object.entries(env).flatMap(([name, value = '']) =>
     SECRET_NAME.test(name) && !existsSync(value) ? [value, ...(value.match(PART) ?? [])] : [],
@@ -84,12 +88,17 @@ export async function knownSecrets({ env, dataDir, settings, given }: SecretSour
 }
 
 async function secretsInFolder(dataDir: string): Promise<readonly string[]> {
+  // A folder that this user cannot list contributes no known secrets, so only the patterns can find its secrets.
   const names = (await readdir(dataDir).catch(() => [])).filter((name) => SECRET_FILE.test(name));
+  // The same applies to a file that this user cannot read.
   const texts = await Promise.all(names.map((name) => readFile(join(dataDir, name), 'utf8').catch(() => '')));
   return texts.flatMap((text) => text.match(PART) ?? []);
 }
 
-/** Variables, and values under a name that suggests a secret, also in `NAME=VALUE`. */
+/**
+ * Returns the secrets in a setting: the values of variables, and values whose name suggests a secret. It also looks
+ * into text of the form `NAME=VALUE`.
+ */
 function secretsInSetting(value: unknown, name = ''): readonly string[] {
   if (typeof value === 'object' && value !== null) {
     return Object.entries(value).flatMap(([inner, part]) => secretsInSetting(part, `${name}.${inner}`));

@@ -2,7 +2,10 @@ import type { BucketView } from '../../../src/api/views/bucket-view.ts';
 import type { ClusterView } from '../../../src/api/views/views.ts';
 import { type Finding, ok, problem, repair, warning, word } from '../report/finding.ts';
 
-/** A cluster needs no bucket, so there is no finding without one. The check `cluster` reports the failures of members. */
+/**
+ * Returns the findings about the cluster's bucket. There are none without a bucket, which a cluster does not need.
+ * Members that fail to use the bucket are reported by the check `cluster`.
+ */
 export function bucketFindings({ bucket, nodeWarnings = [] }: ClusterView): readonly Finding[] {
   if (bucket === undefined) return [];
   const { address, state, isBackupTarget } = bucket;

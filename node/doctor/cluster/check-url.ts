@@ -9,11 +9,11 @@ import { ANSWER_MS } from '../report/reach.ts';
 import { REJOIN } from '../report/warning-repairs.ts';
 
 const ANSWER_BYTES_MAX = 64 * 1024;
-/** The header `Date` has whole seconds. */
+/** The resolution of the header `Date`, which has whole seconds. */
 const DATE_STEP_MS = 1_000;
 
 export interface UrlOptions extends Omit<AddressOptions, 'urls'> {
-  /** How the program that uses the address is given a certificate authority. */
+  /** The command that gives a certificate authority to the program that uses the address. */
   readonly trust: string;
 }
 
@@ -50,15 +50,16 @@ export async function checkUrl(url: string, options: UrlOptions): Promise<UrlRes
 
 interface Answer {
   readonly status: number;
-  /** Null if it is not JSON. */
+  /** The parsed body, or null if it is not JSON. */
   readonly body: unknown;
   readonly date: number;
   readonly certificate: string | undefined;
 }
 
 /**
- * Every endpoint but that which admits a worker refuses the token of a pool, and does so only if it knows the token.
- * @param url of a node that answers
+ * Checks that the cluster knows the token of a pool, without using it up. Every endpoint except the one that admits
+ * workers refuses such a token, and the refusal says whether the cluster knows it.
+ * @param url the address of a node that answers
  */
 export async function checkPoolToken(url: string, token: string, options: UrlOptions): Promise<Finding> {
   const { status, body } = await ask(url, '/v1/tokens/self', options, { authorization: `Bearer ${token}` });
@@ -77,6 +78,7 @@ async function ask(url: string, path: string, options: UrlOptions, sent: Record<
   try {
     const answer = await address.send(path, { headers: sent, signal });
     const { status, headers, certificate } = answer;
+    // Another program may answer at this address, so a body that is unreadable or not JSON counts as null.
     const body: unknown = await answer
       .bytes(ANSWER_BYTES_MAX)
       .then((bytes) => JSON.parse(bytes.toString()) as unknown)
@@ -129,7 +131,10 @@ function refusalFinding(url: string, { status, body }: Answer): Finding {
   return problem('address', `${url} answers with ${status}, but not as a node of Quorate does`, remedy);
 }
 
-/** The node read its clock between `sentAt` and now, so a slow answer is not taken for a wrong clock. */
+/**
+ * Reports a large difference between the clocks of the node and of this machine. The node read its clock at some time
+ * between `sentAt` and now, and that whole range is accepted, so a slow answer is not mistaken for a wrong clock.
+ */
 function clockFindings(url: string, date: number, sentAt: number): readonly Finding[] {
   if (Number.isNaN(date)) return [];
   const ahead = date - Date.now();

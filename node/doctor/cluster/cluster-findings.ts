@@ -10,11 +10,12 @@ import type { ClusterFacts } from './reach-cluster.ts';
 
 const CLUSTER_CHECKS: readonly CheckName[] = ['cluster', 'versions', 'runners', 'pools', 'backup'];
 
-/** An older backup causes a warning. A weekly schedule stays below this age. */
+/** The age above which the last backup causes a warning. A weekly schedule stays below it. */
 const OLD_BACKUP_MS = 8 * 24 * 60 * 60 * 1000;
 
+/** The version and the time of the program that judges the cluster. */
 export interface Viewer {
-  /** Of this program. */
+  /** The version of this program. */
   readonly version: string;
   readonly now: number;
 }
@@ -26,7 +27,7 @@ export function clusterSkipped(reason: string): readonly Finding[] {
 export function clusterFindings({ view, runners, pools }: ClusterFacts, viewer: Viewer): readonly Finding[] {
   if (view instanceof Error) return [unreadable(view), ...clusterSkipped('the state of the cluster could not be read')];
   const refused = view.nodeWarnings?.find(({ member, code }) => member === view.node && code === 'keyRefused');
-  // To such a node the others seem to be lost, and the repairs for that would split the cluster.
+  // A node whose key is refused sees the others as lost, and the repairs for lost members would split the cluster.
   if (refused !== undefined) {
     const others = CLUSTER_CHECKS.slice(1).map((check) => skipped(check, 'the state of this node may be outdated'));
     return [toFinding(withMember(refused)), ...others];
@@ -133,7 +134,10 @@ function poolFindings(pools: readonly PoolView[]): readonly Finding[] {
   return found.length > 0 ? found : [ok('pools', `${formatCount(pools.length, 'pool')} without a problem`)];
 }
 
-/** `--engine` gives an engine the name of its kind and no settings, which `command` and `fleeting` need. */
+/**
+ * Returns the flag that gives a member the engine of a pool. `--engine` suffices only for an engine that is named after
+ * its kind and needs no settings, which `command` and `fleeting` do.
+ */
 function engineFlag({ kind, engine = kind }: PoolView['settings']['driver']): string {
   const needsSettings = kind === 'command' || kind === 'fleeting';
   if (engine === kind && !needsSettings) return `--engine ${kind}`;
@@ -145,7 +149,7 @@ export function backupFinding(backups: BackupsView | undefined, now: number): Fi
   const { lastSuccess, lastFailure, schedule } = backups;
   const ago = (at: string): string => `${formatDuration(now - Date.parse(at))} ago`;
   const setSchedule = repair('let the cluster make complete backups', scheduleCommand(schedule));
-  // A later backup by hand does not repair the schedule.
+  // A failed schedule is reported first, because a later manual backup does not repair it.
   if (typeof schedule?.last?.error === 'string') {
     const { id, at, error } = schedule.last;
     const detail = `the scheduled backup to ${schedule.target} ${id === null ? 'failed' : 'had an error'} ${ago(at)}: ${error}`;
@@ -175,7 +179,7 @@ export function backupFinding(backups: BackupsView | undefined, now: number): Fi
   return ok('backup', last);
 }
 
-/** Repeats all settings of an existing schedule, because the command replaces them. */
+/** Returns the command that sets the schedule. It repeats all existing settings, because the command replaces them. */
 function scheduleCommand(schedule: BackupScheduleView | null): string {
   if (schedule === null) return 'quorate backup schedule set TARGET --cron @daily --keep 7 --passphrase-file FILE';
   const { target, cron, timeZone, keep, hasPassphrase, hasCredentials } = schedule;

@@ -11,15 +11,19 @@ import { ANSWER_MS, peerAddressOf, tryConnect } from '../report/reach.ts';
 import { START_MEMBER } from '../report/warning-repairs.ts';
 import { checkUrl, type UrlOptions } from './check-url.ts';
 
-/** The check of each member may take `ANSWER_MS`. */
+/** The number of members that are checked concurrently. The check of each may take `ANSWER_MS`. */
 const MEMBERS_AT_ONCE = 32;
 
-/** A node also waits for members that do not answer. */
+/** The timeout for reading the cluster. It is longer, because the node itself waits for members that do not answer. */
 const READ_MS = 2 * ANSWER_MS;
 
+/** The addresses and the credentials with which the doctor reaches a cluster. */
 export interface ClusterAccess extends UrlOptions {
   readonly urls: readonly string[];
-  /** The user has named no cluster and no token. Most data folders have none, and that of the first may be revoked. */
+  /**
+   * Set if the user has named neither a cluster nor a token. A refusal is then no problem: most data folders have no
+   * admin token, and that of the first node may have been revoked.
+   */
   readonly isTokenGuessed?: true;
   /** Returns a client with the user's token for some of these addresses. */
   readonly connect: (urls: readonly string[]) => QuorateClient;
@@ -27,19 +31,22 @@ export interface ClusterAccess extends UrlOptions {
 
 export interface ReachedCluster {
   readonly findings: readonly Finding[];
-  /** Null if no address answered. */
+  /** What was read from the cluster, or null if no address answered. */
   readonly facts: ClusterFacts | null;
   readonly client: QuorateClient | null;
 }
 
-/** Each part is an error if it could not be read, as with a token that lacks its scope. */
+/** The state of a cluster. A part is an error if it could not be read, for example because the token lacks a scope. */
 export interface ClusterFacts {
   readonly view: ClusterView | Error;
   readonly runners: readonly RunnerView[] | Error;
   readonly pools: readonly PoolView[] | Error;
 }
 
-/** Tries the given addresses, reads the cluster through them, and then tries those of each member, without the token. */
+/**
+ * Tries the given addresses and reads the cluster through them. It then tries the addresses of each member, without
+ * sending the token to those.
+ */
 export async function reachCluster(access: ClusterAccess): Promise<ReachedCluster> {
   const results = await Promise.all(access.urls.map((url) => checkUrl(url, access)));
   const findings = results.flatMap((result) => result.findings);
@@ -73,7 +80,7 @@ async function checkMember(
       return [skipped('address', `${http} of ${id} can be tried only on its machine`)];
     }
     const { state, findings } = await checkUrl(http, access);
-    // Clients may be meant to use a load balancer only.
+    // A failure is only a warning, because clients may be meant to use a load balancer instead.
     const soften = (one: Finding): Finding => (one.status === 'problem' ? { ...one, status: 'warning' } : one);
     return state === 'failed' ? findings.map(soften) : findings;
   };
@@ -85,12 +92,15 @@ async function checkMember(
   const detail = `p2p of ${id} cannot be reached from here: ${tried}`;
   const how = 'if it runs, open the port in the firewall, or let it advertise an address that the others reach';
   const advertise = repair(how, 'quorate up … --advertise HOST:PORT');
-  // It is most likely down, and then its HTTP address is not the cause.
+  // The member is most likely down, so the findings about its HTTP address would mislead and are omitted.
   if (health === 'unreachable') return [warning('address', detail, either(START_MEMBER, advertise))];
   return [...ofHttp, warning('address', detail, advertise)];
 }
 
-/** @param state of the nodes that the client uses: one that is not ready may have no leader to ask */
+/**
+ * Reads the members, runners and pools of the cluster.
+ * @param state the state of the nodes that the client uses; a node that is not ready may have no leader to ask
+ */
 async function readCluster(client: QuorateClient, state: 'ready' | 'notReady'): Promise<ClusterFacts> {
   const stale = { consistency: 'stale' } as const;
   const within = (ms: number) => ({ signal: AbortSignal.timeout(ms) });

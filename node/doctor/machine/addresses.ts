@@ -42,7 +42,7 @@ async function tryListen(
   } catch (error) {
     const { message } = listenError(SERVICES[service], shown, error);
     const code = errorCode(error);
-    // The node chooses another port for blobs.
+    // The node would choose another port for blobs, so an occupied bulk port is only a warning.
     const report = service === 'bulk' && code === 'EADDRINUSE' ? warning : problem;
     return report('address', message, listenRepair(service, address, code));
   }
@@ -87,7 +87,10 @@ async function checkListener(service: Service, address: Address, dataDir: string
   return problem('address', `${subject} of the running node: ${failure}`, remedy);
 }
 
-/** Only a warning: behind NAT, a machine may not reach its own public address. */
+/**
+ * Connects to each advertised address. A failure is only a warning, because behind NAT a machine may not reach its own
+ * public address.
+ */
 function checkAdvertised({ advertise }: Addresses): Promise<Finding[]> {
   const remedy = repair('unless other machines do reach it, advertise another', 'quorate up … --advertise HOST:PORT');
   return Promise.all(

@@ -14,7 +14,7 @@ export function checkCertificates(
     ...(httpTls === null ? [] : [certificateFinding('HTTPS', httpTls, host, now)]),
     ...(grpcTls === null ? [] : [certificateFinding('gRPC', grpcTls, null, now)]),
   ];
-  // With an HTTPS address and no certificate, a proxy encrypts.
+  // If the node advertises an HTTPS address but has no certificate, a proxy encrypts the traffic.
   if (httpTls === null && host === null && !isLoopback(http.host)) {
     const remedy = repair('serve HTTPS', 'quorate up … --http-tls-cert CERTIFICATE --http-tls-key KEY');
     found.push(
@@ -24,7 +24,10 @@ export function checkCertificates(
   return found.length > 0 ? found : [skipped('certificate', 'this node has none')];
 }
 
-/** @param host the name that clients use, if it is known */
+/**
+ * Checks the validity and the name of a certificate.
+ * @param host the name that clients use, if it is known
+ */
 function certificateFinding(service: string, tls: TlsConfig, host: string | null, now: number): Finding {
   const subject = `the certificate of ${service}, ${tls.certificateFile},`;
   const validity = validityOf(tls.certificate, now);

@@ -41,32 +41,35 @@ import {
 } from './data-folder.ts';
 import { checkJobSettings, isolationFinding, limitsFinding, type RunningRunner } from './jobs.ts';
 
-/** What nodes and workers have in common. */
+/** The settings that the checks of a machine need, which nodes and workers have in common. */
 export interface Machine {
   readonly start: RepairContext['start'];
   readonly dataDir: string;
-  /** A string says why jobs are not tried. */
+  /** The configuration of the runner, or the reason why jobs are not tried. */
   readonly runner: RunnerConfig | string;
   readonly keyFiles: readonly string[];
-  /** Null for a worker, which has no log. */
+  /** The election timeout, or null for a worker, which has no Raft log. */
   readonly electionMs: number | null;
   readonly running: RunningRunner | null;
 }
 
 export const JOB_CHECKS: readonly CheckName[] = ['sandbox', 'image', 'limits', 'jobs'];
 
-/** Longer than the runner process waits for its trials. */
+/** How long to wait for the trials of the runner process. This is longer than that process itself waits for them. */
 const TRIALS_MS = 200_000;
 /** If the doctor is killed, its runner process ends after this time. */
 const IDLE_EXIT_MS = 45_000;
 
 const MEASURED_SYNCS = 21;
-/** The time for all measured syncs, so a slow disk gets fewer. */
+/** The time limit for all measured syncs together, so that fewer are measured on a slow disk. */
 const SYNCS_MS = 2_000;
-/** Every write to the cluster waits for a sync. */
+/** The time above which a sync causes a warning, because every write to the cluster waits for one. */
 const SLOW_SYNC_MS = 25;
 
-/** Makes its trials in a temporary folder on the disk of the data folder, and leaves nothing behind. */
+/**
+ * Checks the clock, the disk, the data folder and the running of jobs. The trials use a temporary folder on the disk of
+ * the data folder, and leave nothing behind.
+ */
 export async function checkMachine(machine: Machine, signal: AbortSignal): Promise<readonly Finding[]> {
   const folder = nearestExisting(machine.dataDir);
   return [
@@ -124,8 +127,8 @@ async function checkJobs(machine: Machine, trial: string, signal: AbortSignal): 
 }
 
 /**
- * Starts a runner process in a folder of its own, which makes the same trials as that of a node.
- * @returns an isolation in neither field was not decided in time
+ * Starts a runner process in a folder of its own, where it makes the same trials as that of a node.
+ * @returns the results; an isolation that is neither in `isolations` nor in `missing` was not decided in time
  * @throws Fault `runnerUnavailable`
  */
 async function tryRunner(
@@ -148,8 +151,12 @@ async function tryRunner(
   }
 }
 
-/** The isolations whose trial has failed in the last runner process of a data folder. Unlike its cluster, this needs no token. */
+/**
+ * Returns the isolations whose trial failed in the last runner process of a data folder. It reads the log of that
+ * process, because asking the cluster would need a token.
+ */
 async function failedTrials(dataDir: string): Promise<readonly Isolation[]> {
+  // Without a readable log, no failures are known.
   const log = await readFile(runnerLayout(runnerRoot(dataDir)).logFile, 'utf8').catch(() => '');
   const last = log.slice(log.lastIndexOf('"msg":"jobs can be started"'));
   return ISOLATIONS.filter((isolation) => last.includes(`"isolation":"${isolation}","missing":`));
@@ -190,7 +197,7 @@ export function spaceFinding(folder: string, room: Room): Finding {
   return ok('space', free);
 }
 
-/** Appends to a file and syncs it, as the log does. @returns the median in milliseconds */
+/** Appends to a file and syncs it repeatedly, as the Raft log does. Returns the median time in milliseconds. */
 async function measureSync(folder: string): Promise<number> {
   await using file = await open(join(folder, 'sync'), 'ax', 0o600);
   const times: number[] = [];
@@ -204,7 +211,10 @@ async function measureSync(folder: string): Promise<number> {
   return times.toSorted((a, b) => a - b)[times.length >> 1] ?? 0;
 }
 
-/** @param electionMs a leader whose sync takes longer steps down */
+/**
+ * Judges the time of a sync.
+ * @param electionMs the election timeout; a leader whose sync takes longer steps down
+ */
 export function syncFinding(ms: number, electionMs: number): Finding {
   const took = `a sync takes ${ms.toFixed(1)} ms`;
   if (ms > electionMs / 2) {

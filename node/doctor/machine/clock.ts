@@ -1,12 +1,15 @@
 import { createAllocator, loadLibrary } from '../../runner/index.ts';
 import { asRoot, type Finding, ok, repair, warning } from '../report/finding.ts';
 
-/** More than the size of `struct timex`. With its field `modes` at 0, the call changes nothing. */
+/** A size larger than that of `struct timex`. Its field `modes` stays 0, so the call changes nothing. */
 const TIMEX_BYTES = 512;
 /** What adjtimex(2) returns while no program keeps the clock synchronised. */
 const TIME_ERROR = 5;
 
-/** @throws Error where the kernel cannot be asked */
+/**
+ * Checks that the clock of this machine is kept synchronised.
+ * @throws Error if the kernel cannot be asked
+ */
 export async function checkClock(): Promise<Finding> {
   const adjtimex = (await loadLibrary()).getFunction('adjtimex', {
     return: 'i32',

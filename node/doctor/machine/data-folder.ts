@@ -4,22 +4,22 @@ import { errorCode } from '../../../src/base/errors.ts';
 import { asRoot, either, type Finding, moveData, ok, problem, repair, warning, word } from '../report/finding.ts';
 import { checkStoredData } from './stored-data.ts';
 
-/** Files of a data folder that contain keys or tokens. */
+/** Matches the files of a data folder that contain keys or tokens. */
 export const SECRET_FILE = /\.(?:key|token)$|^(?:other-keys|worker|rejoin)\.json$/;
 
-/** By the type that `statfs` reports. */
+/** Why a file system is unsuitable for a data folder, by the type that `statfs` reports. */
 const UNSUITABLE: Readonly<Record<number, string>> = {
   0x01021994: 'in memory (tmpfs), so a restart of the machine loses it',
   0x6969: 'on NFS, where locks and syncs are not reliable',
   0x794c7630: 'in the file system of a container, so it is lost with the container',
 };
 
-/** The folder itself, or the one in which it would be created. */
+/** Returns the path if it exists, and otherwise its nearest existing ancestor. */
 export function nearestExisting(path: string): string {
   return existsSync(path) ? path : nearestExisting(dirname(path));
 }
 
-/** The process of the node or worker that uses the folder; null if none does. */
+/** Returns the process id of the node or worker that uses the folder, or null if none does. */
 export function processUsing(dataDir: string): number | null {
   try {
     const pid = Number.parseInt(readFileSync(join(dataDir, 'lock.pid'), 'utf8'), 10);
@@ -29,18 +29,22 @@ export function processUsing(dataDir: string): number | null {
     const words = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
     return ['up', 'dev', 'worker'].some((command) => words.includes(command)) && !words.includes('doctor') ? pid : null;
   } catch {
+    // The lock file is missing or unreadable, or its process is gone.
     return null;
   }
 }
 
-/** The user whose node or worker has the folder; null if that is the current user, or if there is no folder yet. */
+/**
+ * Returns the id of the user who owns the data folder. Returns null if that is the current user, or if there is no
+ * folder yet.
+ */
 export function otherUserOf(dataDir: string): number | null {
   const marks = ['lock', 'format.json'].map((name) => join(dataDir, name));
   // Root may start a node in an empty folder of another user.
   const path = [...marks, ...(process.getuid?.() === 0 ? [] : [dataDir])].find((one) => existsSync(one));
   if (path === undefined) return null;
   const { uid, mode } = statSync(path);
-  // So may any user in a folder that is open to its group, such as a volume of Kubernetes.
+  // Any user may start a node in an empty folder that others can write to, such as a volume of Kubernetes.
   const isShared = path === dataDir && (mode & 0o022) !== 0;
   return uid === process.getuid?.() || isShared ? null : uid;
 }
@@ -49,7 +53,7 @@ export function otherUserFinding(dataDir: string, uid: number, start: string): F
   return problem(
     'data',
     `${dataDir} belongs to user ${uid}, not to the current user ${process.getuid?.()}, whose trials say nothing about it`,
-    // Giving it to the current user would break a node that works.
+    // The repairs do not change the owner, because that would break a node that works.
     either(
       repair('if it is the folder of an installed service, check that', asRoot('quorate doctor')),
       repair(
@@ -60,7 +64,10 @@ export function otherUserFinding(dataDir: string, uid: number, start: string): F
   );
 }
 
-/** @param error with which the folder for trials could not be created */
+/**
+ * Returns the finding for a data folder that cannot be written.
+ * @param error the error with which the creation of the folder for trials failed
+ */
 export function unwritableFinding(dataDir: string, error: unknown, start: string): Finding {
   const code = errorCode(error) ?? String(error);
   const detail = `cannot write in ${nearestExisting(dataDir)} (${code})`;
@@ -69,7 +76,7 @@ export function unwritableFinding(dataDir: string, error: unknown, start: string
   return problem('data', detail, repair('create the data folder for this user', asRoot(create)));
 }
 
-/** Looks at a folder in which this user can write. */
+/** Checks the contents, permissions and file system of a data folder in which this user can write. */
 export async function checkDataFolder(dataDir: string, start: string): Promise<readonly Finding[]> {
   const found = existsSync(dataDir) ? [...(await checkStoredData(dataDir, start)), ...exposedSecrets(dataDir)] : [];
   const unsuitable = UNSUITABLE[statfsSync(nearestExisting(dataDir)).type];

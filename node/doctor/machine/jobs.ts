@@ -23,7 +23,7 @@ import { nearestExisting } from './data-folder.ts';
 /** What the cluster knows of the runner of this machine. A service may be able to do more or less than a terminal. */
 export interface RunningRunner {
   readonly labels: Readonly<Record<string, string>>;
-  /** Null: all limits hold. */
+  /** Why limits are not enforced, or null if all of them are. */
   readonly unenforced: string | null;
 }
 
@@ -31,7 +31,7 @@ export interface JobFacts extends RepairContext {
   readonly runner: RunnerConfig;
   readonly tried: OfferedIsolations;
   readonly running: RunningRunner | null;
-  /** In the node or worker that runs now. */
+  /** The isolations whose trial failed at the start of the node or worker that runs now. */
   readonly failedAtStart: readonly Isolation[];
 }
 
@@ -50,11 +50,9 @@ export function isolationFinding(isolation: 'sandbox' | 'image', facts: JobFacts
     return report(isolation, `${JOB[isolation]} cannot run: ${reason}`, remedy);
   }
   if (!tried.isolations.includes(isolation)) return skipped(isolation, 'its trial did not end in time');
-  if (
-    running === null ? !facts.failedAtStart.includes(isolation) : running.labels[isolationLabel(isolation)] === OFFERED
-  ) {
-    return workingFinding(isolation, facts);
-  }
+  const worksInRunningNode =
+    running === null ? !facts.failedAtStart.includes(isolation) : running.labels[isolationLabel(isolation)] === OFFERED;
+  if (worksInRunningNode) return workingFinding(isolation, facts);
   return report(
     isolation,
     `${JOB[isolation]} ran here, but the running node does not offer that; runner/runner.log in its folder says why`,
@@ -75,7 +73,7 @@ function workingFinding(isolation: 'sandbox' | 'image', { tried, start }: JobFac
   );
 }
 
-/** Keeps the other isolations, and never makes the default weaker. */
+/** Returns a repair that turns off one isolation. It keeps the others, and never makes the default weaker. */
 function disallow(isolation: 'sandbox' | 'image', { runner, start }: JobFacts): Repair {
   const others = runner.isolations.filter((other) => other !== isolation);
   if (others.length === 0 || defaultOf(others) !== defaultOf(runner.isolations)) return REPORT;
@@ -90,7 +88,10 @@ export function limitsFinding(facts: JobFacts): Finding {
   return ok('limits', 'limits of memory, CPU and processes can be set');
 }
 
-/** @param trial stands in for a data folder that does not exist yet */
+/**
+ * Checks that the user and the folders of jobs are usable.
+ * @param trial the folder that stands in for a data folder that does not exist yet
+ */
 export async function checkJobSettings(
   runner: RunnerConfig,
   { dataDir, keyFiles, start }: RepairContext & { readonly dataDir: string; readonly keyFiles: readonly string[] },
@@ -123,14 +124,17 @@ export async function checkJobSettings(
   return found.length > 0 ? found : [ok('jobs', 'the user and the folders of jobs are usable')];
 }
 
-/** A node creates the missing folders above its data folder for its own user only. */
+/**
+ * Returns why jobs could not reach a data folder whose parent does not exist yet, or null if they could. A node creates
+ * the missing folders above its data folder for its own user only.
+ */
 function whyParentCloses(dataDir: string, { jobUser }: RunnerConfig): string | null {
   const parent = dirname(dataDir);
   if (existsSync(parent) || jobUser === 'root' || jobUser === '0') return null;
   return `${parent} would be created for root only, so jobs of --job-user could not reach their folders`;
 }
 
-/** All that another user needs to reach the data folder. */
+/** Returns the commands that let another user reach the data folder. */
 function openingCommands(dataDir: string): readonly string[] {
   const parent = dirname(dataDir);
   const existing = realpathSync(nearestExisting(dataDir));

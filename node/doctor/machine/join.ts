@@ -26,7 +26,10 @@ type Settings = Pick<NodeConfig, 'dataDir' | 'bootstrap' | 'join' | 'p2p' | 'adv
 
 const INVITE = repair('get a new join token at a member', 'quorate cluster add');
 
-/** Follows the decisions of `findCluster`. It does not use the token, which may be valid for one node only. */
+/**
+ * Checks whether the node could start or join, following the decisions of `findCluster`. It does not use up the join
+ * token, which may be valid for one node only.
+ */
 export async function checkJoin(config: Settings, now: number): Promise<readonly Finding[]> {
   const { dataDir, bootstrap, join } = config;
   const rejoining = await readRejoining(secretFilesOf(dataDir));
@@ -61,7 +64,10 @@ export async function checkJoin(config: Settings, now: number): Promise<readonly
   return [problem('join', 'the data folder and the join token belong to different clusters', remedy)];
 }
 
-/** A node that was removed while it was stopped has no mark of that in its folder. */
+/**
+ * Checks that the cluster still has this node as a member. A node that was removed while it was stopped has no record
+ * of that in its folder.
+ */
 export async function checkMembership(dataDir: string, view: ClusterView): Promise<readonly Finding[]> {
   const { clusterId = null, nodeId = null } = (await readStoredFormat(dataDir)) ?? {};
   if (clusterId !== view.clusterId || nodeId === null || view.leader === null) return [];
@@ -124,14 +130,18 @@ function trialFailure(error: unknown, renewal: Repair): Finding {
   return problem('join', error.message, error.code === 'wrongVersion' ? install : renewal);
 }
 
-/** A node that has joined ignores the token, even if only the token has the current key. */
+/**
+ * Checks that the members accept the cluster key in the data folder. A node that has joined ignores the join token,
+ * even if only the token has the current key.
+ */
 async function tryStoredKey(token: JoinToken, { dataDir, join }: Settings): Promise<readonly Finding[]> {
   const { clusterKey: key } = await readKeys(secretFilesOf(dataDir));
   if (Buffer.compare(key, token.key) === 0) return [];
-  const tryKey = (one: Uint8Array) =>
-    askMembers({ ...token, key: one }, (network) => requestStanding(network, joinAddresses(token, join))).catch(
-      () => null,
-    );
+  const tryKey = (clusterKey: Uint8Array) => {
+    const ask = (network: Pick<PeerNetwork, 'join'>) => requestStanding(network, joinAddresses(token, join));
+    // A failure other than a refusal says nothing about the key.
+    return askMembers({ ...token, key: clusterKey }, ask).catch(() => null);
+  };
   if ((await tryKey(key)) !== 'keyRefused' || (await tryKey(token.key)) !== 'answered') return [];
   const detail = 'the members refuse the cluster key of the data folder, and a start does not take that of the token';
   return [problem('join', detail, rejoinRepair(dataDir))];
@@ -142,9 +152,9 @@ function joinAddresses(token: JoinToken, join: Settings['join']): readonly strin
 }
 
 /**
- * Connects to the network of a cluster under a temporary identity.
- * @returns `keyRefused` if no member answered, and a handshake failed
- * @throws as `ask`
+ * Connects to the network of a cluster under a temporary identity, and runs `ask` on it.
+ * @returns `keyRefused` if no member answered and a handshake failed
+ * @throws any other error of `ask`
  */
 async function askMembers(
   { clusterId, key }: Pick<JoinToken, 'clusterId' | 'key'>,

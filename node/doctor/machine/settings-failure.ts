@@ -5,7 +5,7 @@ import { otherUserFinding, otherUserOf } from './data-folder.ts';
 
 const NEED_SETTINGS = ['space', 'sync', 'clock', ...JOB_CHECKS, 'certificate', 'address'] as const;
 
-/** The findings for a machine whose node or worker would refuse its settings with this error. */
+/** Returns the findings for a machine whose node or worker would refuse its settings with this error. */
 export function settingsFailure(
   error: Error,
   dataDir: string | null,
@@ -16,7 +16,7 @@ export function settingsFailure(
 
 function causeOf({ message }: Error, dataDir: string | null, start: RepairContext['start']): Finding {
   const other = dataDir === null ? null : otherUserOf(dataDir);
-  // The settings of the last start are in the folder.
+  // The settings of the last start are stored in the data folder, so a folder of another user can be the cause.
   if (dataDir !== null && other !== null) return otherUserFinding(dataDir, other, start);
   if (message.includes('are not a certificate and its key')) {
     const how = 'use the key that belongs to the certificate, so that these print the same';

@@ -27,7 +27,10 @@ export async function checkStoredData(dataDir: string, start: string): Promise<r
   return await (start === 'quorate worker' ? checkWorkerData(dataDir) : checkNodeData(dataDir));
 }
 
-/** Whether this user may not read the file, or not use all of the folder. A running node may remove parts meanwhile. */
+/**
+ * Returns whether this user may not read the file, or may not use all of the folder. Only EACCES counts, because a
+ * running node may remove parts of the folder meanwhile.
+ */
 function isClosed(path: string): boolean {
   try {
     const isFolder = statSync(path).isDirectory();
@@ -54,7 +57,7 @@ async function checkNodeData(dataDir: string): Promise<readonly Finding[]> {
   let format: FolderFormat | null;
   try {
     format = await readStoredFormat(dataDir);
-    // The next start completes it.
+    // The next start completes a folder that is new or is about to rejoin.
     if ((await readRejoining(secretFilesOf(dataDir))) !== null || format === null) return [];
   } catch (error) {
     const remedy =
@@ -69,7 +72,10 @@ async function checkNodeData(dataDir: string): Promise<readonly Finding[]> {
   return [problem('data', reason, either(repair('let it join again', rejoin), RESTORE))];
 }
 
-/** @throws Fault `corrupt`, `diskFailed` */
+/**
+ * Returns why the node has to join again, or null if its data folder is intact.
+ * @throws Fault `corrupt`, `diskFailed`
+ */
 async function whyRejoin(dataDir: string, { clusterId, nodeId }: FolderFormat): Promise<string | null> {
   const has = (name: string): boolean => existsSync(join(dataDir, name));
   if (has('removed.json')) return 'this node was removed from its cluster';
@@ -82,7 +88,10 @@ async function whyRejoin(dataDir: string, { clusterId, nodeId }: FolderFormat): 
   return has('log/entries') ? null : 'the log is missing';
 }
 
-/** Null if the folder has no key yet. @throws if it cannot be read */
+/**
+ * Returns the node id that belongs to the folder's key, or null if it has no key yet.
+ * @throws if the key cannot be read
+ */
 export async function storedNodeId(dataDir: string): Promise<NodeId | null> {
   const key = await readSecret(dataDir, 'node.key');
   return key === null ? null : nodeIdOf(decodeNodeKey(Buffer.from(key.trim(), 'base64url')));

@@ -1,7 +1,7 @@
 import { errorMessage } from '../../../src/base/errors.ts';
 import { quote } from '../../../src/base/text.ts';
 
-/** docs/operations/troubleshooting.md describes each. */
+/** The names of the checks. docs/operations/troubleshooting.md describes each of them. */
 export type CheckName =
   | 'service'
   | 'settings'
@@ -24,17 +24,22 @@ export type CheckName =
   | 'bucket'
   | 'backup';
 
+/** What an operator can do about a finding. */
 export interface Repair {
   readonly how: string;
-  /** Steps in a shell. Words in capitals, and `…` for the other settings of a node, are left to the operator. */
+  /** The steps in a shell. The operator fills in words in capitals, and `…` for the other settings of a node. */
   readonly commands: readonly [string, ...string[]];
-  /** To use instead of the commands, never after them: one may remove the member that the commands start. */
+  /** Repairs to use instead of the commands, never after them: one may remove the member that the commands start. */
   readonly alternatives?: readonly Repair[];
 }
 
-/** `problem`: something that was asked for does not work. `warning`: it works, but offers less or may fail soon. */
+/**
+ * A `problem` means that something requested does not work. A `warning` means that it works, but offers less or may
+ * fail soon.
+ */
 export type Severity = 'problem' | 'warning';
 
+/** The result of a check. A problem or a warning always comes with a repair. */
 export type Finding = { readonly check: CheckName; readonly detail: string } & (
   | { readonly status: 'ok' | 'skipped' }
   | { readonly status: Severity; readonly repair: Repair }
@@ -44,7 +49,7 @@ export function ok(check: CheckName, detail: string): Finding {
   return { check, status: 'ok', detail };
 }
 
-/** @param detail why the check did not run */
+/** Returns the finding for a check that did not run, with the reason as its detail. */
 export function skipped(check: CheckName, detail: string): Finding {
   return { check, status: 'skipped', detail };
 }
@@ -61,7 +66,10 @@ export function repair(how: string, ...commands: Repair['commands']): Repair {
   return { how, commands };
 }
 
-/** A start in an empty folder would be a new node, and with `--bootstrap` a new cluster. */
+/**
+ * Returns a repair that moves the data folder. It tells the operator to move existing data, because a start in an empty
+ * folder would create a new node, and with `--bootstrap` a new cluster.
+ */
 export function moveData(place: string, start: string): Repair {
   return repair(
     `use ${place}; if there is data already, stop Quorate and move it there first`,
@@ -69,6 +77,7 @@ export function moveData(place: string, start: string): Repair {
   );
 }
 
+/** Returns the preferred repair with its alternatives. */
 export function either(preferred: Repair, ...alternatives: readonly Repair[]): Repair {
   return { ...preferred, alternatives };
 }
@@ -86,7 +95,7 @@ export async function orSkipped(
   }
 }
 
-/** A value in a command. */
+/** Quotes a value for a shell command, if it needs quotes. */
 export function word(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : quote(text);
 }

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { asRoot, moveData, type Repair, repair } from './finding.ts';
 
-/** Repairs for the reasons with which a runner process reports that an isolation or a limit does not work. */
+// This file chooses repairs from the reasons that a runner process gives when an isolation or a limit does not work.
 
 export interface RepairContext {
   /** The command that starts this machine's node or worker. */
   readonly start: 'quorate up' | 'quorate worker';
-  /** Whether this machine has a file. Replaced in tests. */
+  /** Returns whether a file exists on this machine. Tests replace it. */
   readonly has?: (path: string) => boolean;
 }
 
@@ -26,7 +26,7 @@ const IN_CONTAINER = ['/.dockerenv', '/run/.containerenv'];
 
 export const REPORT = repair('report this with a bundle', 'quorate doctor … --bundle quorate-report.json');
 
-/** Null if none is known. */
+/** Returns the repair for the reason why an isolation does not work, or null if none is known. */
 export function isolationRepair(reason: string, context: RepairContext): Repair | null {
   if (reason.includes('not isolated as promised')) return REPORT;
   const { start, has = existsSync } = context;

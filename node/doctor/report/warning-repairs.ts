@@ -26,7 +26,7 @@ export const REJOIN = repair(
   'quorate rejoin --data FOLDER --join TOKEN',
 );
 
-/** ID stands for the member that the warning names. */
+/** The severity and the repair for each code. In a command, ID stands for the member that the warning names. */
 const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   quorumLost: [
     'problem',
@@ -122,7 +122,7 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   staleImages: ['warning', repair('check that its machine reaches the registry', 'curl --head https://REGISTRY/v2/')],
 };
 
-/** A member of a later version may report another code. */
+/** The treatment of a code that this version does not know, which a member of a later version may report. */
 const UNKNOWN: Treatment = ['warning', repair('run the doctor of its version on its machine', DOCTOR_THERE)];
 
 export function treatmentOf({ code, member, detail }: WarningView | AdviceView | NodeWarningView): {
@@ -134,7 +134,7 @@ export function treatmentOf({ code, member, detail }: WarningView | AdviceView |
   return { status, repair: member === null ? remedy : forMember(remedy, member) };
 }
 
-/** A member of a later version may name another limit. */
+/** Returns the repair for the limit that a warning names. A member of a later version may name an unknown limit. */
 function repairOfLimit(warning: string): Repair {
   const limit = limitNamedIn(warning);
   if (limit === null) return SHOW_STORAGE;
@@ -143,7 +143,7 @@ function repairOfLimit(warning: string): Repair {
   return others.length === 0 ? preferred : either(preferred, ...others.map(({ how, command }) => repair(how, command)));
 }
 
-/** Puts the member in place of ID. */
+/** Returns the repair with the member's id in place of ID. */
 export function forMember({ how, commands: [first, ...rest], alternatives }: Repair, member: string): Repair {
   const fill = (command: string): string => command.replace(/ID$/, () => word(member));
   const filled = repair(how, fill(first), ...rest.map(fill));
