@@ -1,8 +1,14 @@
-/** A result is reused for this many times as long as it took, so callers can keep the work going for a tenth of the time. */
+/**
+ * A result is reused for this many times as long as it took to compute, so the work runs for at most a tenth of the
+ * time.
+ */
 const REUSE_FACTOR = 9;
 const REUSE_MAX_MS = 10 * 60 * 1000;
 
-/** The result of work that clients can request often, and that may take a millisecond or minutes. Errors are not kept. */
+/**
+ * Caches the result of work that clients can request often, and that may take a millisecond or minutes. Errors are not
+ * cached.
+ */
 export class CostlyResult<Value> {
   readonly #compute: () => Promise<Value>;
   readonly #clock: () => number;

@@ -31,7 +31,7 @@ export function every(ms: number, action: () => void): Repeating {
   return repeating;
 }
 
-/** The time until `every` would call its action, for a timer that is set again after its work. */
+/** Returns the time until `every` would call its action, for a timer that is set again after its work. */
 export function alignedDelayMs(ms: number): number {
   const now = performance.now();
   return Math.ceil(Math.ceil(now / ms + 0.5) * ms - now);

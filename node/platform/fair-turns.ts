@@ -13,6 +13,7 @@ export class FairTurns {
     this.#left = options.perTurn;
   }
 
+  /** Resolves when it is the caller's turn. */
   take(): Promise<void> {
     this.#schedule();
     if (this.#left > 0) {

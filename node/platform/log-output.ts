@@ -4,18 +4,19 @@ import { type DestinationStream, pino } from 'pino';
 const WAITING_BYTES_MAX = 1024 * 1024;
 
 /**
- * Standard error, for the log of a process. A log that cannot be written, for example because its disk is full, does not
- * end the process.
+ * Returns standard error as the destination for the log of a process. A log that cannot be written, for example because
+ * its disk is full, does not end the process.
  */
 export function logOutput(): DestinationStream {
   const output = pino.destination({ dest: 2, sync: true, maxLength: WAITING_BYTES_MAX });
-  // There is nowhere to report it. The next line writes the waiting ones first.
+  // A failed write cannot be reported anywhere. Writing the next line writes the waiting ones first.
   output.on('error', () => {});
-  // A lost line does not write the waiting ones by itself.
+  // A dropped line does not make pino write the waiting ones, so they are flushed here.
   output.on('drop', () => {
     try {
       output.flushSync();
     } catch {
+      // The lines keep waiting, and the failure cannot be reported anywhere.
       return;
     }
   });

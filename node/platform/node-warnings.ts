@@ -33,19 +33,19 @@ export const NODE_WARNING_CODES = [
 ] as const;
 export type NodeWarningCode = (typeof NODE_WARNING_CODES)[number];
 
-/** The code is a string because it may come from a member of a later version. */
+/** One warning about a node. Its code is any string, because it may come from a member of a later version. */
 export interface NodeWarning {
   readonly code: string;
   readonly detail: string;
 }
 
-/** A detail may quote the output of another program. It is sent to other members, so its length is limited. */
+/** The maximum length of a detail, which may quote the output of another program and is sent to other members. */
 const DETAIL_LENGTH = 1_000;
 
 /**
- * What is currently weaker on this node than it was configured. Every part reports here, and not only to the log:
- * `quorate cluster status` on any member shows these warnings. They are not stored, so a part reports again after a
- * restart.
+ * Collects the ways in which this node is currently weaker than it was configured. Every part reports here, and not
+ * only to the log: `quorate cluster status` on any member shows these warnings. They are not stored, so a part reports
+ * again after a restart.
  */
 export class NodeWarnings {
   readonly #logger: Pick<Logger, 'info' | 'warn'>;
@@ -74,7 +74,7 @@ export class NodeWarnings {
     this.#logger.warn(warning, 'this node needs attention');
   }
 
-  /** Sorted by code and subject. */
+  /** Returns the current warnings, sorted by code and subject. */
   list(): readonly NodeWarning[] {
     return [...this.#current].toSorted(([one], [other]) => (one < other ? -1 : 1)).map(([, warning]) => warning);
   }

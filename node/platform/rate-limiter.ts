@@ -1,12 +1,12 @@
 import { createLru } from './lru.ts';
 
-/** Sums of fractions are not exact. */
+/** Shorter delays count as zero, because sums of fractions are not exact. */
 const ROUNDING_MS = 0.001;
 
 export interface Rate {
   /** The time between two uses in the long run. */
   readonly everyMs: number;
-  /** The uses that may come at once after a pause. */
+  /** The number of uses that may come at once after a pause. */
   readonly burst: number;
   /** How many keys are remembered, each with a rate of its own. Default: one. */
   readonly keys?: number;
@@ -16,7 +16,7 @@ export interface Rate {
 export class RateLimiter {
   readonly #now: () => number;
   readonly #rate: Rate;
-  /** By key, when the next use would come if all had come evenly. */
+  /** For each key, the time at which the next use would come if all had come evenly. */
   readonly #nextAt;
 
   /** @param now a clock in milliseconds that never jumps */
@@ -26,7 +26,10 @@ export class RateLimiter {
     this.#nextAt = createLru<string, number>(rate.keys ?? 1);
   }
 
-  /** For callers that refuse. Counts the uses and returns 0, or counts nothing and returns `delayMs`. */
+  /**
+   * Counts the uses and returns 0 if they are allowed now. Otherwise counts nothing and returns the time until they
+   * are. This suits callers that refuse a request instead of waiting.
+   */
   take(key = '', uses = 1): number {
     const delayMs = this.delayMs(key, uses);
     if (delayMs === 0) this.#count(key, uses);
@@ -34,8 +37,8 @@ export class RateLimiter {
   }
 
   /**
-   * For callers that wait. Always counts the uses, so a large number of them delays the callers after this one.
-   * @returns the time to wait before the first of them
+   * Counts the uses in any case, and returns the time to wait before the first of them. A large number of uses delays
+   * the callers after this one. This suits callers that wait instead of refusing.
    */
   reserve(uses = 1): number {
     const delayMs = this.delayMs();
@@ -43,7 +46,7 @@ export class RateLimiter {
     return delayMs;
   }
 
-  /** The time until these uses are allowed. */
+  /** Returns the time until these uses are allowed. */
   delayMs(key = '', uses = 1): number {
     const { everyMs, burst } = this.#rate;
     const aheadMs = Math.max(0, (this.#nextAt.get(key) ?? -Infinity) - this.#now());

@@ -10,9 +10,9 @@ export interface ToolOptions {
   readonly env?: NodeJS.ProcessEnv | undefined;
   readonly input?: string | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** Default: no limit. */
+  /** The time after which the tool is stopped. Default: no limit. */
   readonly timeoutMs?: number;
-  /** The limit of the standard output. */
+  /** The size of the standard output above which the tool is stopped. */
   readonly outputBytes?: number;
   /**
    * What happens at a limit or an abort. With `terminate`, the default, the tool gets TERM and can clean up. With
@@ -21,7 +21,10 @@ export interface ToolOptions {
   readonly stop?: 'terminate' | 'killGroup';
 }
 
-/** It counts whatever the exit code is: Podman 4 exits with 0 when it receives TERM. */
+/**
+ * Why this process has stopped a tool. The reason counts whatever the exit code is: Podman 4 exits with 0 when it
+ * receives TERM.
+ */
 type StopReason = 'aborted' | 'timedOut' | 'tooMuchOutput';
 
 type ToolEnd =
@@ -32,14 +35,17 @@ type ToolEnd =
 
 export interface ToolResult {
   readonly end: ToolEnd;
-  /** Null if the tool has exited with 0 by itself. */
+  /** The failure as an error, or null if the tool has exited with 0 by itself. */
   readonly error: Error | null;
   readonly stdout: Buffer;
-  /** Only its end, if it is long. */
+  /** The standard error of the tool, or only its end if it is long. */
   readonly stderr: string;
 }
 
-/** Runs a program that must succeed, and returns its standard output. @throws the `error` of its result */
+/**
+ * Runs a program that must succeed, and returns its standard output.
+ * @throws the `error` of its result
+ */
 export async function readTool(command: readonly string[], options?: ToolOptions): Promise<string> {
   const { error, stdout } = await runTool(command, options);
   if (error !== null) throw error;
@@ -62,7 +68,7 @@ export function killGroup(pid: number): void {
   try {
     process.kill(-pid, 'SIGKILL');
   } catch {
-    // All of its processes have ended.
+    // All processes of the group have already ended.
   }
 }
 
@@ -87,7 +93,7 @@ async function collectOutput(
   let stopped: ToolEnd | undefined;
   const stopTool = (kind: StopReason): void => {
     stopped ??= { kind };
-    // Its children may keep the outputs open.
+    // The outputs are closed here, because the tool's children may keep them open.
     child.stdout.destroy();
     child.stderr.destroy();
     if (stop === 'killGroup') killGroup(pid);
@@ -99,7 +105,7 @@ async function collectOutput(
   signal?.addEventListener('abort', abort);
   const timer = timeoutMs === undefined ? undefined : setTimeout(() => stopTool('timedOut'), timeoutMs);
 
-  // A tool that has become another user may not be signalled.
+  // Sending the signal fails if the tool has become another user. Its end is then not awaited.
   child.on('error', () => stopped && resolve(stopped));
   child.on('close', (exitCode, endedBy) =>
     resolve(stopped ?? (exitCode === null ? { kind: 'signalled', signal: endedBy } : { kind: 'exited', exitCode })),
@@ -126,6 +132,6 @@ function describeFailure(command: readonly string[], end: ToolEnd, stderr: strin
   if (end.kind === 'notStarted') return end.cause;
   if (end.kind === 'aborted') return new DOMException('The operation was aborted', 'AbortError');
   if (end.kind === 'tooMuchOutput') return new Error(`${command[0]} printed too much`);
-  // The fields appear in logs.
+  // The fields of `end` are added to the error so that they appear in logs.
   return Object.assign(new Error(`Command failed: ${command.join(' ')}\n${stderr}`), end);
 }

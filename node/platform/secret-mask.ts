@@ -8,13 +8,13 @@ const NOTHING = Buffer.alloc(0);
 /** How every identity token of a job begins. The runner does not know these tokens: any node may sign them. */
 export const IDENTITY_TOKEN_START = Buffer.from('{"alg":"ES256","typ":"JWT","kid":').toString('base64url');
 
-/** At most one of this many entries in the key table is used. */
-const PLACES_PER_KEY = 32;
-const PLACE_BITS_MIN = 8;
+/** The table of keys has at least this many slots for each key, so that few of them are set. */
+const SLOTS_PER_KEY = 32;
+const SLOT_BITS_MIN = 8;
 /** 2^32 divided by the golden ratio, for multiplicative hashing (Knuth, vol. 3, 6.4). */
 const SPREAD = 0x9e3779b1;
 
-/** 1 for the characters of tokens. */
+/** For each byte, 1 if it can be part of a token, and otherwise 0. */
 const IN_TOKEN = Uint8Array.from({ length: 256 }, (_, byte) => Number(/[\w.-]/.test(String.fromCharCode(byte))));
 
 /** The number of leading bytes by which a form is looked up; each form is longer. */
@@ -25,7 +25,10 @@ const KEY_BYTES = 4;
  */
 const PART_BYTES = 64;
 
-/** The texts with one key, in Latin-1. They are sorted at their first use, so that those which begin alike are neighbours. */
+/**
+ * The texts with one key, in Latin-1. They are sorted at their first use, so that texts with a common prefix are
+ * neighbours.
+ */
 interface Candidates {
   texts: string[];
   isSorted: boolean;
@@ -34,7 +37,7 @@ interface Candidates {
 
 interface Forms {
   readonly plain: readonly Buffer[];
-  /** These may have a line break at any place after their key. */
+  /** The forms in base64, which may have a line break anywhere after their key. */
   readonly base64: readonly Buffer[];
 }
 
@@ -63,8 +66,8 @@ export class SecretMask {
   }
 
   /**
-   * Texts may overlap, for example parts of the same value with different line breaks; every byte of any match is
-   * masked.
+   * Returns the masked output, and holds back what may be the start of a secret. Texts may overlap, for example parts
+   * of the same value with different line breaks. Every byte of any match is masked.
    */
   #mask(output: Buffer, then: 'goesOn' | 'ends'): Buffer {
     const released: Buffer[] = [];
@@ -100,15 +103,15 @@ export class MaskedTexts {
   /**
    * A hash table of keys with possible collisions. For most positions of an output it shows that no text starts there.
    */
-  #places = new Uint8Array(2 ** PLACE_BITS_MIN);
-  #shift = 32 - PLACE_BITS_MIN;
+  #slots = new Uint8Array(2 ** SLOT_BITS_MIN);
+  #shift = 32 - SLOT_BITS_MIN;
   /** All prefixes shorter than a key, in Latin-1, to detect a text that starts at the end of a chunk. */
   readonly #prefixes = new Set<string>();
   readonly #tokenStarts: readonly string[];
-  /** The key while there is only one, which the native search finds faster than the table. */
+  /** The key, as long as there is only one. The native search finds a single key faster than the table does. */
   #onlyKey: Buffer | null = null;
 
-  /** @param tokenStarts each is masked together with the rest of the token that it begins */
+  /** @param tokenStarts the beginnings of tokens, each of which is masked together with the rest of its token */
   constructor(values: Iterable<string>, tokenStarts: readonly string[] = []) {
     this.#tokenStarts = tokenStarts;
     for (const start of tokenStarts) this.#addText(Buffer.from(start), 'plain');
@@ -134,12 +137,13 @@ export class MaskedTexts {
     this.#byKey.set(key, { texts: [text], isSorted: true, hasBase64: kind === 'base64' });
     this.#onlyKey = this.#byKey.size === 1 ? form.subarray(0, KEY_BYTES) : null;
     for (let length = 1; length < KEY_BYTES; length += 1) this.#prefixes.add(text.slice(0, length));
-    const isFull = this.#byKey.size * PLACES_PER_KEY > this.#places.length;
+    const isFull = this.#byKey.size * SLOTS_PER_KEY > this.#slots.length;
     if (isFull) {
-      this.#places = new Uint8Array(2 * this.#places.length);
+      this.#slots = new Uint8Array(2 * this.#slots.length);
       this.#shift -= 1;
     }
-    for (const one of isFull ? this.#byKey.keys() : [key]) this.#places[Math.imul(one, SPREAD) >>> this.#shift] = 1;
+    const unmarkedKeys = isFull ? this.#byKey.keys() : [key];
+    for (const unmarked of unmarkedKeys) this.#slots[Math.imul(unmarked, SPREAD) >>> this.#shift] = 1;
   }
 
   #candidatesFor(key: number): Candidates | undefined {
@@ -151,9 +155,9 @@ export class MaskedTexts {
     return found;
   }
 
-  /** The next position at which a text may start, or the length of the output. */
+  /** Returns the next position at which a text may start, or the length of the output if there is none. */
   nextStart(output: Buffer, from: number): number {
-    const places = this.#places;
+    const slots = this.#slots;
     const shift = this.#shift;
     const end = output.length - KEY_BYTES + 1;
     if (this.#onlyKey !== null) {
@@ -163,7 +167,7 @@ export class MaskedTexts {
       let key = output.readInt32BE(from) >> 8;
       for (let at = from; at < end; at += 1) {
         key = (key << 8) | (output[at + KEY_BYTES - 1] as number);
-        if (places[Math.imul(key, SPREAD) >>> shift] === 1) return at;
+        if (slots[Math.imul(key, SPREAD) >>> shift] === 1) return at;
       }
     }
     for (let at = Math.max(from, end, 0); at < output.length; at += 1) {
@@ -173,8 +177,8 @@ export class MaskedTexts {
   }
 
   /**
-   * The number of bytes to mask from this position. `more` means that it depends on bytes that have not arrived yet; it
-   * is returned only while the output continues.
+   * Returns the number of bytes to mask from this position. `more` means that the number depends on bytes that have not
+   * arrived yet, and is returned only while the output continues.
    */
   lengthAt(output: Buffer, at: number, then: 'goesOn' | 'ends'): number | 'more' {
     const left = output.length - at;
@@ -182,7 +186,7 @@ export class MaskedTexts {
     const { texts = [], hasBase64 = false } = this.#candidatesFor(output.readInt32BE(at)) ?? {};
     let longest = 0;
     let skipped = 0;
-    // The texts from `low` to `high` begin with the `same` bytes as the output, apart from a skipped line break.
+    // The texts from `low` to `high` match the output in their first `same` bytes, apart from a skipped line break.
     for (let low = 0, high = texts.length, same = KEY_BYTES; low < high; same += 1) {
       const first = texts[low] as string;
       if (first.length === same) {
@@ -201,7 +205,10 @@ export class MaskedTexts {
   }
 }
 
-/** The first of the sorted texts in a range that has at least this byte at a position, or the end of the range. */
+/**
+ * Returns the index of the first of the sorted texts in a range whose byte at a position is at least `byte`, or the end
+ * of the range.
+ */
 function firstFrom(byte: number, position: number, texts: readonly string[], from: number, to: number): number {
   let low = from;
   let high = to;
@@ -219,14 +226,14 @@ function tokenLengthAt(output: Buffer, at: number, then: 'goesOn' | 'ends'): num
   return then === 'goesOn' && most < LIMITS.identityTokenLength ? 'more' : most;
 }
 
-/** The encodings in which a secret may appear in an output, divided into parts. */
+/** Returns the encodings in which a secret may appear in an output, divided into parts. */
 export function encodedForms(value: string): Forms {
   const lines = maskedLines(value);
   const plain = lines.flatMap((line) => [line, encodeURIComponent(line), JSON.stringify(line).slice(1, -1)]);
   // The lines are encoded separately too: one secret holds all private variables of a GitLab job or a pipeline.
   const encoded = [...new Set([value, ...lines])].flatMap((text) => base64Alignments(Buffer.from(text)));
   const base64 = splitIntoParts(encoded.flatMap((text) => [text, text.replaceAll('+', '-').replaceAll('/', '_')]));
-  // If the key of a part has a line break, what follows it is found.
+  // A line break within the key of a part hides that part, so the rest after such a break is searched for too.
   const rests = base64.map((part) => part.subarray(KEY_BYTES - 1));
   return {
     plain: splitIntoParts(plain),
@@ -235,8 +242,8 @@ export function encodedForms(value: string): Forms {
 }
 
 /**
- * The base64 encodings of the value inside a longer text. They depend on how many preceding bytes share its first group
- * of three. Characters at the edges that also encode neighbouring bytes are left out.
+ * Returns the base64 encodings of the value inside a longer text. They depend on how many preceding bytes share its
+ * first group of three. Characters at the edges that also encode neighbouring bytes are left out.
  */
 function base64Alignments(value: Buffer): readonly string[] {
   return [0, 1, 2].map((before) => {
@@ -248,8 +255,8 @@ function base64Alignments(value: Buffer): readonly string[] {
 
 /** Divides each text into parts of about the same length, so that none is very short. */
 function splitIntoParts(texts: readonly string[]): readonly Buffer[] {
-  return [...new Set(texts)].flatMap((one) => {
-    const text = Buffer.from(one);
+  return [...new Set(texts)].flatMap((whole) => {
+    const text = Buffer.from(whole);
     const count = Math.ceil(text.length / PART_BYTES);
     const border = (i: number) => Math.floor((i * text.length) / count);
     return Array.from({ length: count }, (_, i) => text.subarray(border(i), border(i + 1)));

@@ -32,7 +32,10 @@ export class SharedLimit {
     return this.#shares.total;
   }
 
-  /** @throws Rejection `tooManyRequests`, which names `field`, if the project may not have one more */
+  /**
+   * Checks that the project may have one more.
+   * @throws Rejection `tooManyRequests`, which names `field`
+   */
   check(project: string, field?: string): void {
     if (this.#shares.hasRoom(this.#value, [[project, 1]])) return;
     const limit = { name: this.#name, value: this.#value };
@@ -41,7 +44,10 @@ export class SharedLimit {
     throw new Rejection('tooManyRequests', `${full}; its reserve is for projects that have fewer`, details);
   }
 
-  /** Counts one more for the project. @throws as `check` */
+  /**
+   * Counts one more for the project.
+   * @throws the errors of `check`
+   */
   take(project: string, field?: string): void {
     this.check(project, field);
     this.#shares.add(project, 1);
@@ -51,7 +57,10 @@ export class SharedLimit {
     this.#shares.add(project, -amount);
   }
 
-  /** Counts one more until the signal aborts. @throws as `check` */
+  /**
+   * Counts one more for the project until the signal aborts.
+   * @throws the errors of `check`
+   */
   takeUntil(project: string, signal: AbortSignal): void {
     signal.throwIfAborted();
     this.take(project);

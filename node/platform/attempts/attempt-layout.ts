@@ -13,13 +13,13 @@ export interface RunnerLayout {
   readonly lockFile: string;
   readonly logFile: string;
   readonly attempts: string;
-  /** The attempts that ended without output; see `silent-list.ts`. */
+  /** The file that lists the attempts that ended without output; see `silent-list.ts`. */
   readonly silentList: string;
-  /** See `outcome-slots.ts`. */
+  /** The file with the slots in which outcomes are written; see `outcome-slots.ts`. */
   readonly outcomes: string;
-  /** A folder; see `device-handover.ts`. */
+  /** The folder with the records of devices; see `device-handover.ts`. */
   readonly deviceRecords: string;
-  /** Files and folders that are waiting to be removed. */
+  /** The folder for files and folders that are waiting to be removed. */
   readonly removed: string;
 }
 
@@ -39,16 +39,19 @@ export interface AttemptLayout {
   readonly stdin: string;
   readonly stdout: string;
   readonly stderr: string;
-  /** When the outputs grew; see `output-times.ts`. */
+  /** The file that records when the outputs grew; see `output-times.ts`. */
   readonly times: string;
-  /** How the attempt ended, until the node has committed it. */
+  /** The file that records how the attempt ended, until the node has committed that. */
   readonly outcome: string;
   /** The outcome file after it was committed. */
   readonly forgotten: string;
   readonly meta: string;
   /** What a container needs besides the folders above; see `isolation/container.ts`. */
   readonly container: string;
-  /** Exists if the job sees its work folder as an overlay. `work` then has only what the job has created or changed. */
+  /**
+   * A folder that exists if the job sees its work folder as an overlay. `work` then has only what the job has created
+   * or changed.
+   */
   readonly overlay: string;
   /** The lower layer of that overlay. It is inside `overlay`, until the node takes it back. */
   readonly keptInputs: string;
@@ -96,7 +99,7 @@ export function attemptName(key: AttemptKey): string {
   return `${key.job}-${key.attempt}`;
 }
 
-/** Null for a folder that does not belong to an attempt. */
+/** Returns the attempt that a folder is named after, or null if the folder belongs to no attempt. */
 export function parseAttemptName(name: string): AttemptKey | null {
   const job = name.slice(0, 36);
   const digits = name.slice(37);

@@ -12,14 +12,16 @@ export interface OutputMark {
   readonly stderr: number;
 }
 
-/** Maximum number of marks per attempt; beyond it, every other mark is dropped. */
+/** The maximum number of marks per attempt. Beyond it, every other mark is dropped. */
 export const MARKS_MAX = 4096;
 /**
- * The end of the file that is read first. A reader that follows a growing log needs no earlier marks, and parsing
- * thousands takes milliseconds.
+ * The number of bytes at the end of the file that are read first. A reader that follows a growing log needs no earlier
+ * marks, and parsing thousands takes milliseconds.
  */
 const LAST_BYTES = 4096;
-/** Minimum time between two marks after the first ones were dropped. */
+/**
+ * The minimum time between two marks once marks have been dropped. It doubles each time that they are dropped again.
+ */
 const FIRST_GAP_MS = 500;
 
 /**
@@ -36,7 +38,10 @@ export class OutputTimes {
     this.#path = path;
   }
 
-  /** @throws a system error */
+  /**
+   * Records the sizes of the outputs if they have changed.
+   * @throws a system error
+   */
   note(mark: OutputMark): void {
     const { at, stdout, stderr } = this.#last;
     if (stdout === mark.stdout && stderr === mark.stderr) return;
@@ -64,7 +69,10 @@ export function formatMark({ at, stdout, stderr }: OutputMark): string {
   return `${at} ${stdout} ${stderr}\n`;
 }
 
-/** Skips incomplete and malformed lines; their bytes are attributed to the next mark. */
+/**
+ * Parses the lines of a file of marks. Incomplete and malformed lines are skipped, so their bytes count for the next
+ * mark.
+ */
 export function parseMarks(text: string): readonly OutputMark[] {
   return text.split('\n').slice(0, -1).flatMap(parseMark);
 }
@@ -77,8 +85,8 @@ function parseMark(line: string): readonly OutputMark[] {
 }
 
 /**
- * All marks for bytes after `from`, possibly preceded by earlier ones. Empty for an attempt that ended before its first
- * check.
+ * Returns all marks for the bytes after `from`, possibly preceded by earlier marks. There are none for an attempt that
+ * ended before its first check.
  */
 export async function readMarks(path: string, from: Omit<OutputMark, 'at'>): Promise<readonly OutputMark[]> {
   const file = await open(path, 'r').catch((error: NodeJS.ErrnoException) => {

@@ -17,7 +17,7 @@ export interface OutputPart {
   readonly at: Timestamp;
 }
 
-/** The parts of both outputs in the order in which they were written, as precisely as the marks show it. */
+/** Yields the parts of both outputs in the order in which they were written, as precisely as the marks show it. */
 export function* partsInOrder(
   extents: readonly OutputExtent[],
   marks: readonly OutputMark[],

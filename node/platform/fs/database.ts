@@ -23,12 +23,15 @@ export interface DatabaseOptions {
 
 const FILE_BYTES = 8 * 1024 * 1024;
 const OPEN_FILES = 256;
-/** A write buffer with less in it stays in memory. */
+/** A write buffer that holds fewer bytes than this is not flushed. */
 const FLUSH_BYTES_MIN = 1024 * 1024;
-/** LevelDB refuses all writes after one has failed, so a flush that is not necessary needs this many buffers of room. */
+/**
+ * An optional flush needs free disk space of this many write buffers, because LevelDB refuses all writes after one has
+ * failed.
+ */
 const FLUSH_ROOM_BUFFERS = 16;
 
-/** A flush occupies a thread of the pool that also syncs the Raft log, so they run one after another. */
+/** Runs flushes one after another, because each occupies a thread of the pool that also syncs the Raft log. */
 const flushes = new Semaphore(1);
 
 /** @throws Fault, Rejection `conflict` when another process has opened it */
@@ -54,7 +57,10 @@ export async function openDatabase<Key extends string | Uint8Array>(
   return database as Database<Key>;
 }
 
-/** LevelDB writes its buffer to a file, and frees it, only when it is full or before a compaction. */
+/**
+ * Flushes the write buffer whenever the process is idle. By itself, LevelDB writes the buffer to a file and frees it
+ * only when it is full or before a compaction.
+ */
 function flushWhenIdle<Key>(database: Database<Key>, location: string, options: DatabaseOptions): void {
   const usedBytes = (): number => Number(database.getProperty('leveldb.approximate-memory-usage'));
   const emptyKey = (options.keys === 'utf8' ? '' : new Uint8Array(0)) as Key;
@@ -66,13 +72,16 @@ function flushWhenIdle<Key>(database: Database<Key>, location: string, options: 
     await database.compactRange(emptyKey, emptyKey);
     flushedBytes = usedBytes();
   };
-  // The next write reports a failure of the disk.
+  // A failed flush is ignored, because the next write reports a failure of the disk.
   const onIdle = (): void => void flushes.run(flush).catch(() => undefined);
   subscribe(IDLE_CHANNEL, onIdle);
   database.once('closing', () => unsubscribe(IDLE_CHANNEL, onIdle));
 }
 
-/** Repairs a database that cannot be opened and keeps whatever can be read. @throws Fault */
+/**
+ * Repairs a database that cannot be opened, and keeps whatever can be read.
+ * @throws Fault
+ */
 export async function repairDatabase(location: string): Promise<void> {
   try {
     await (Level as unknown as { repair(location: string): Promise<void> }).repair(location);

@@ -9,24 +9,26 @@ export interface Room {
   readonly total: number;
 }
 
-/** A part of a file system's size, up to a number of bytes. */
+/** An amount of space: the fraction `part` of a file system's size, but at most `bytes`. */
 export interface DiskShare {
   readonly part: number;
   readonly bytes: number;
 }
 
 const MIB = 1024 * 1024;
+/** The unit of `blocks` in the result of stat(2), whatever the block size of the file system. */
+const STAT_BLOCK_BYTES = 512;
 
 /**
- * Jobs are ended while less than this is free, and input files leave as much. Blobs leave more free, so they are no
- * reason to end jobs.
+ * The free space below which jobs are ended. Input files leave as much free. Blobs leave more, so they never cause jobs
+ * to be ended.
  */
 export const NEARLY_FULL: DiskShare = { part: 0.025, bytes: 256 * MIB };
 
 /** A machine that has run out of space removes cached input files until this is free. */
 export const AMPLE: DiskShare = { part: 0.1, bytes: 2048 * MIB };
 
-/** Synchronous calls are many times faster. They are interrupted after this time. */
+/** How long `diskUsage` makes synchronous calls, which are many times faster, before it yields to the event loop. */
 const TURN_MS = 2;
 
 export type DiskUnit = 'bytes' | 'inodes';
@@ -35,12 +37,15 @@ export function toRoom({ bavail, blocks, bsize }: StatsFs): Room {
   return { free: bavail * bsize, total: blocks * bsize };
 }
 
-/** The space on the file system that holds the path. It takes some microseconds. @throws a system error */
+/**
+ * Returns the space on the file system that holds the path, which takes some microseconds.
+ * @throws a system error
+ */
 export function roomNow(path: string): Room {
   return toRoom(statfsSync(path));
 }
 
-/** As `roomNow`, and the same for inodes. */
+/** Returns the space like `roomNow`, and also the free and total number of inodes. */
 export function roomWithInodes(path: string): { readonly bytes: Room; readonly inodes: Room } {
   const stats = statfsSync(path);
   return { bytes: toRoom(stats), inodes: { free: stats.ffree, total: stats.files } };
@@ -64,9 +69,9 @@ export function shareInBytes(total: number, { part, bytes }: DiskShare): number 
 }
 
 /**
- * What the files of a folder occupy, as far as they were found before the deadline.
- * @param deadline on the clock of `performance.now()`
- * @param unit `fileSizes` counts as the size of a stored tree does
+ * Returns what the files of a folder occupy, as far as they were found before the deadline.
+ * @param deadline a time on the clock of `performance.now()`
+ * @param unit what to count; `fileSizes` sums the lengths of the files, as the size of a stored tree does
  * @param onClosed called for each folder inside that this process may not read
  */
 export async function diskUsage(
@@ -79,7 +84,7 @@ export async function diskUsage(
   const folders = [folder];
   for (let at = folders.pop(); at !== undefined && performance.now() < deadline; at = folders.pop()) {
     const names = await readdir(at).catch((error: NodeJS.ErrnoException) => {
-      // The job may remove folders meanwhile.
+      // A folder that cannot be listed counts as empty, because the job may remove folders meanwhile.
       if (error.code === 'EACCES') onClosed(at);
       return [];
     });
@@ -88,9 +93,13 @@ export async function diskUsage(
       const stats = tryLstat(`${at}/${name}`);
       if (stats === undefined) continue;
       if (stats.isDirectory()) folders.push(`${at}/${name}`);
-      if (unit === 'fileSizes') used += stats.isFile() ? stats.size : 0;
-      // A file with other links, such as a blob, stays on the disk.
-      else used += (unit === 'bytes' ? stats.blocks * 512 : 1) / (stats.isDirectory() ? 1 : Math.max(stats.nlink, 1));
+      if (unit === 'fileSizes') {
+        used += stats.isFile() ? stats.size : 0;
+      } else {
+        // A file with other links, such as a blob, stays on the disk, so only this link's share of it counts.
+        const links = stats.isDirectory() ? 1 : Math.max(stats.nlink, 1);
+        used += (unit === 'bytes' ? stats.blocks * STAT_BLOCK_BYTES : 1) / links;
+      }
       if (performance.now() < turnEnd) continue;
       if (turnEnd >= deadline) break;
       await nextTurn();
@@ -104,6 +113,7 @@ function tryLstat(path: string): Stats | undefined {
   try {
     return lstatSync(path, { throwIfNoEntry: false });
   } catch {
+    // The usage is an estimate, which leaves out a file that cannot be examined.
     return undefined;
   }
 }

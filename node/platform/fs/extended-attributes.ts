@@ -1,14 +1,17 @@
 /** The extended attributes of files on Linux, for which Node.js has no functions. Symbolic links are not followed. */
 export interface ExtendedAttributes {
-  /** Null if the file lacks the attribute, or this process may not read it. */
+  /** Returns the value of an attribute, or null if the file lacks it or this process may not read it. */
   get(path: string, name: string): string | null;
   /** @throws a system error */
   set(path: string, name: string, value: string): void;
-  /** Does nothing if the file lacks the attribute. @throws a system error */
+  /**
+   * Removes an attribute, and does nothing if the file lacks it.
+   * @throws a system error
+   */
   remove(path: string, name: string): void;
 }
 
-/** The longest attribute that is read here is a path. */
+/** The size of the buffer for a value. The longest attribute that is read here is a path. */
 const VALUE_BYTES = 4096;
 
 /** @throws Error where the calls are not available */

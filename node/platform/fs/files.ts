@@ -25,7 +25,7 @@ export async function writeDurably(path: string, content: Uint8Array | string, m
   await syncFolder(dirname(path));
 }
 
-/** A rename or a new file survives a power failure only after its folder was synced. */
+/** Syncs a folder. A rename or a new file survives a power failure only after this. */
 export async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, 'r');
   try {
@@ -44,18 +44,19 @@ export async function readIfPresent(path: string): Promise<Buffer | null> {
   }
 }
 
-/** Empty if the file cannot be read for any reason. */
+/** Returns the text of a file, or an empty string if it cannot be read for any reason. */
 export function readTextOrEmpty(path: string, encoding: BufferEncoding = 'utf8'): string {
   try {
     return readFileSync(path, encoding);
   } catch {
+    // Callers treat an unreadable file like an absent one.
     return '';
   }
 }
 
 /**
- * The trimmed text of a file below /proc or /sys. Empty on other systems than Linux.
- * @param root another folder than `/` in tests
+ * Returns the trimmed text of a file below /proc or /sys, or an empty string on other systems than Linux.
+ * @param root `/`, or another folder in tests
  */
 export function readSystemFile(root: string, path: string): string {
   return readTextOrEmpty(join(root, path)).trim();

@@ -36,7 +36,10 @@ export async function lockFolder(path: string, user: 'node' | 'worker'): Promise
   }
 }
 
-/** The database holds no data, so a damaged one is created again. Its file `LOCK` stays, which others may hold by now. */
+/**
+ * Opens the database that serves as the lock. It holds no data, so a damaged one is created again. Its file `LOCK`
+ * stays, because another process may hold that by now.
+ */
 async function openLock(location: string): Promise<Database<string>> {
   try {
     return await openDatabase<string>(location, OPTIONS);
@@ -45,6 +48,7 @@ async function openLock(location: string): Promise<Database<string>> {
     try {
       for (const name of await readdir(location)) if (name !== 'LOCK') await rm(join(location, name), { force: true });
     } catch {
+      // The failure to open the database says more than the failure to clear it.
       throw error;
     }
     return await openDatabase<string>(location, OPTIONS);

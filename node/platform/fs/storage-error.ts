@@ -3,7 +3,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 const FULL: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
 /** Errors that any program would get: a lack of disk space, memory or file descriptors, or a broken disk. */
 export const SHORTAGES: ReadonlySet<string> = new Set([...FULL, 'EROFS', 'EIO', 'ENOMEM', 'EMFILE', 'ENFILE']);
-/** LevelDB reports only the texts of system errors. */
+/** The messages that show a full disk, because LevelDB reports only the texts of system errors. */
 const FULL_TEXT = /No space left on device|quota exceeded/i;
 const SHORTAGE_TEXT = /Read-only file system|(Input\/output|I\/O) error|Too many open files|Cannot allocate memory/;
 
@@ -24,7 +24,10 @@ export function storageError(error: unknown, action: string): Fault | Rejection 
   return new Fault('diskFailed', `${action}: ${text}`, { cause: error, causedBy });
 }
 
-/** Converts system errors that any program would get on this machine, and throws all other errors unchanged. */
+/**
+ * Runs `work`, and converts the system errors in `SHORTAGES` with `storageError`. All other errors are thrown
+ * unchanged.
+ */
 export async function withStorageErrors<Result>(action: string, work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();

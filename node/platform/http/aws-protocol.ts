@@ -24,12 +24,12 @@ export function elementAt(from: XmlElement | undefined, ...path: readonly string
   return path.reduce((element, name) => element?.children.find((child) => child.name === name), from);
 }
 
-/** Undefined also for an empty element. */
+/** Returns the trimmed text of the element at a path, or undefined if the element is absent or empty. */
 export function textAt(from: XmlElement | undefined, ...path: readonly string[]): string | undefined {
   return elementAt(from, ...path)?.text.trim() || undefined;
 }
 
-/** Undefined unless the text is a complete document. */
+/** Parses XML and returns its root element, or undefined unless the text is a complete and well-formed document. */
 export function readXmlRoot(text: string): XmlElement | undefined {
   const document: XmlElement = { name: '', text: '', children: [] };
   const open = [document];
@@ -47,6 +47,7 @@ export function readXmlRoot(text: string): XmlElement | undefined {
   try {
     parser.write(text.trim());
   } catch {
+    // The parser throws only for malformed XML, which the caller reports together with the answer.
     return undefined;
   }
   return open.length === 1 ? document.children[0] : undefined;

@@ -7,15 +7,15 @@ import { assert } from '../../../src/base/errors.ts';
 import { type Address, formatAddress, hostOf } from '../net/address.ts';
 
 export interface ConnectionOptions {
-  /** Of all URLs that the connections are for: `http:` or `https:`. */
+  /** The protocol of all URLs that the connections are for: `http:` or `https:`. */
   readonly protocol: string;
   /** With `forward` the proxy gets the requests themselves. HTTPS and WebSockets need a `tunnel`. */
   readonly proxy: { readonly url: URL; readonly mode: 'tunnel' | 'forward' } | null;
-  /** For the hosts. A proxy is always checked with the certificates of the system. */
+  /** The certificates for TLS with the hosts. A proxy is always checked with the certificates of the system. */
   readonly certificates: Pick<tls.ConnectionOptions, 'ca' | 'cert' | 'key'>;
   /** Resolves the names of hosts that are reached without a proxy. */
   readonly lookup?: LookupFunction | undefined;
-  /** Includes the tunnel and the handshake. */
+  /** The time limit for opening a connection, including the tunnel and the handshake. */
   readonly connectMs: number;
   /** How long an unused connection is kept. */
   readonly idleMs: number;
@@ -23,7 +23,7 @@ export interface ConnectionOptions {
   readonly probeMs?: number;
 }
 
-/** A proxy has refused a tunnel or its login. */
+/** Reports that a proxy has refused a tunnel or its login. */
 export class ProxyError extends Error {
   readonly url: URL;
   readonly status: number;
@@ -36,7 +36,7 @@ export class ProxyError extends Error {
   }
 }
 
-/** An agent that opens connections by these rules, and keeps them for further requests. */
+/** Returns an agent that opens connections by these options, and keeps them for further requests. */
 export function createConnectionAgent(options: ConnectionOptions): http.Agent {
   const { Agent } = options.protocol === 'https:' ? https : http;
   const agent = new Agent({ keepAlive: true, keepAliveMsecs: options.probeMs, timeout: options.idleMs });
@@ -48,6 +48,7 @@ export function createConnectionAgent(options: ConnectionOptions): http.Agent {
   return agent;
 }
 
+/** Returns the header that logs in to a proxy with the credentials in its URL, if it has any. */
 export function proxyLogin({ username, password }: URL): http.OutgoingHttpHeaders {
   if (username === '') return {};
   const login = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64');

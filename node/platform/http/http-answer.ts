@@ -2,15 +2,17 @@ import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { Fault } from '../../../src/base/errors.ts';
 
-/** Reading this much costs less than a new connection. */
+/**
+ * The number of unwanted bytes that are read to keep a connection. Reading this much costs less than a new connection.
+ */
 const DISCARDED_BYTES = 64 * 1024;
 
 /** The answer of another system. Its body must be read or discarded. */
 export class HttpAnswer {
-  /** Where it is from, after all redirects. */
+  /** The URL that has answered, after all redirects. */
   readonly url: URL;
   readonly status: number;
-  /** By names in lower case. The values of a repeated header are joined by commas. */
+  /** The headers, with their names in lower case. The values of a repeated header are joined by commas. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly #message: IncomingMessage;
   readonly #stallMs: number;
@@ -27,7 +29,7 @@ export class HttpAnswer {
     this.#stallMs = stallMs;
   }
 
-  /** That of the host, in PEM. It is known only before the body is read. */
+  /** The certificate of the host, in PEM. It is known only before the body is read. */
   get certificate(): string | undefined {
     const { socket } = this.#message;
     return socket instanceof TLSSocket ? socket.getPeerX509Certificate()?.toString() : undefined;
@@ -49,13 +51,13 @@ export class HttpAnswer {
     return ms > 0 ? ms : 0;
   }
 
-  /** For messages. It has only the host, because the rest of a URL may contain credentials. */
+  /** The host and the status, for messages. The rest of the URL is left out because it may contain credentials. */
   get summary(): string {
     return `${this.url.host} answered with ${this.status}`;
   }
 
   /**
-   * The bytes as they were sent, whatever their `Content-Encoding`.
+   * Yields the bytes of the body as they were sent, whatever their `Content-Encoding`.
    * @throws Fault `peerUnreachable` if they are cut short or more than `maxBytes`
    */
   async *body(maxBytes: number, stallMs = this.#stallMs): AsyncGenerator<Uint8Array, void> {
@@ -64,7 +66,7 @@ export class HttpAnswer {
     let size = 0;
     try {
       for await (const bytes of this.#message as AsyncIterable<Buffer>) {
-        // The time that a slow reader takes is no stall.
+        // The time that a slow reader takes does not count as a stall.
         clearTimeout(timer);
         size += bytes.length;
         if (size > maxBytes) throw new Error(`it sent more than ${maxBytes} bytes`);
@@ -78,13 +80,20 @@ export class HttpAnswer {
     }
   }
 
-  /** @throws as `body` */
+  /**
+   * Reads the whole body into memory.
+   * @throws the errors of `body`
+   */
   async bytes(maxBytes: number): Promise<Buffer> {
     return Buffer.concat(await Array.fromAsync(this.body(maxBytes)));
   }
 
-  /** Leaves out the body. The connection stays open for the next request, unless the body is long. */
+  /**
+   * Drops the body. The connection stays open for the next request, unless the
+   * body is long.
+   */
   discard(): void {
+    // A body that is too long or cut short only costs the connection.
     this.bytes(DISCARDED_BYTES).catch(() => {});
   }
 }

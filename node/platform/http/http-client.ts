@@ -9,19 +9,19 @@ type Headers = Readonly<Record<string, string>>;
 
 export interface HttpClientOptions {
   /**
-   * Whether an administrator chose this URL. Others were named by a server, and must use HTTPS and have a public address:
-   * otherwise that server could make this node read from its own network.
+   * Returns whether an administrator chose this URL. Any other URL was named by a server, and must use HTTPS and have a
+   * public address: otherwise that server could make this node read from its own network.
    */
   readonly trusts: (url: URL) => boolean;
   /** A request fails when the host neither sends nor receives anything for this long. */
   readonly stallMs: number;
   /** The certificates that trusted hosts are checked with, in PEM. Default: those of the system. */
   readonly ca?: string | undefined;
-  /** Shown to trusted hosts that ask for one, in PEM. */
+  /** The certificate and key that are shown to trusted hosts that ask for one, in PEM. */
   readonly clientCertificate?: { readonly cert: string; readonly key: string } | undefined;
-  /** For the proxy variables. Default: that of this process. */
+  /** The environment with the proxy variables. Default: that of this process. */
   readonly env?: NodeJS.ProcessEnv;
-  /** Resolves the names of hosts that are not trusted. Replaced in tests. */
+  /** Resolves the names of hosts that are not trusted. Tests replace it. */
   readonly lookup?: Lookup;
 }
 
@@ -35,11 +35,17 @@ export interface FollowedRequest extends Omit<HttpRequest, 'method' | 'body'> {
   readonly check?: (next: URL, from: URL) => void;
 }
 
-/** Firewalls refuse requests without the first. Bodies are passed on as they are, because most have a checksum. */
+/**
+ * Firewalls refuse requests without `accept`. Bodies are requested without an encoding and passed on as they are,
+ * because most have a checksum.
+ */
 const DEFAULT_HEADERS = { accept: '*/*', 'accept-encoding': 'identity' };
-/** Some headers come from users. With these, a request could reach another site than the one that was checked. */
+/**
+ * The headers that are removed from every request. Some headers come from users, and with these a request could reach
+ * another site than the one that was checked.
+ */
 const CONNECTION_HEADERS = /^(?:host|connection|keep-alive|proxy-.*|te|transfer-encoding|upgrade|expect)$/i;
-/** Many servers close an idle connection after five seconds. */
+/** How long an unused connection is kept. Many servers close one after five seconds. */
 const IDLE_MS = 4_000;
 const PROBE_MS = 60_000;
 const REDIRECTS_MAX = 10;
@@ -49,7 +55,10 @@ const RESENDS_MAX = 2;
 export class HttpClient {
   readonly #options: HttpClientOptions;
   readonly #lookup: Lookup;
-  /** By trust, protocol and proxy, so that a connection is only used again under the rules by which it was made. */
+  /**
+   * One transport for each combination of trust, protocol and proxy, so that a connection is reused only under the
+   * rules by which it was made.
+   */
   readonly #transports = new Map<string, HttpTransport>();
 
   constructor(options: HttpClientOptions) {
@@ -77,8 +86,8 @@ export class HttpClient {
   }
 
   /**
-   * Like `send`, and follows redirects.
-   * @throws as `send` and `check`; Rejection `notFound` if the redirects do not end
+   * Sends a request like `send`, and follows redirects.
+   * @throws the errors of `send` and `check`; Rejection `notFound` if the redirects do not end
    */
   async follow(first: URL, { credentials, headersFor, check, ...request }: FollowedRequest): Promise<HttpAnswer> {
     let url = first;
@@ -113,7 +122,10 @@ export class HttpClient {
   }
 }
 
-/** A URL that a server named. @throws Fault `peerUnreachable` */
+/**
+ * Resolves a URL that a server named.
+ * @throws Fault `peerUnreachable` unless it is an HTTP or HTTPS URL
+ */
 export function resolveUrl(text: string, base: URL): URL {
   const url = URL.parse(text, base.href);
   if (url !== null && /^https?:$/.test(url.protocol)) return url;

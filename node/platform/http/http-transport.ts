@@ -13,10 +13,10 @@ export interface TransportOptions extends ConnectionOptions {
 export interface HttpRequest {
   /** Default: GET. */
   readonly method?: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
-  /** With names in lower case. */
+  /** The headers, with their names in lower case. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | AsyncIterable<Uint8Array>;
-  /** Also ends the answer. */
+  /** Aborts the request, and also the reading of its answer. */
   readonly signal: AbortSignal;
 }
 
@@ -25,7 +25,10 @@ export interface RequestHead {
   readonly headers: http.OutgoingHttpHeaders;
 }
 
-/** Each write counts as progress, so a large body on a slow connection is not taken for a stall. */
+/**
+ * The maximum size of one write. Each write counts as progress, so a large body on a slow connection is not mistaken
+ * for a stall.
+ */
 const WRITE_BYTES_MAX = 64 * 1024;
 
 /** Sends requests over connections of one kind. It chooses no proxy, follows no redirect and repeats nothing. */
@@ -89,7 +92,7 @@ function exchange(
     abort[Symbol.dispose]();
     if (response === undefined) reject(new Error('the connection was closed'));
   });
-  // Node would take a reset for the end of a body without a length, although its last bytes may be lost.
+  // Node would mistake a reset for the end of a body without a length, although its last bytes may be lost.
   request.on('error', (error) => response?.complete || fail(error));
   request.once('socket', (socket) => {
     const onSilence = (): void => {

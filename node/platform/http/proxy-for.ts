@@ -3,13 +3,16 @@ import { Fault } from '../../../src/base/errors.ts';
 import { hostOf, isLoopback } from '../net/address.ts';
 
 /**
- * The proxy for a URL, or null. The variables are read as Docker, containerd and gitlab-runner read them, because they
- * are usually set once for all of these: this machine is never reached through a proxy, and NO_PROXY may list networks.
+ * Returns the proxy for a URL, or null. The variables are read as Docker, containerd and gitlab-runner read them,
+ * because they are usually set once for all of these: this machine is never reached through a proxy, and NO_PROXY may
+ * list networks.
  * @throws Fault `peerUnreachable` if the variable is malformed
  */
 export function proxyFor(url: URL, env: NodeJS.ProcessEnv): URL | null {
   const read = (name: string): string => (env[name] || env[name.toLowerCase()] || '').trim();
-  const [variable, defaultPort] = url.protocol === 'https:' ? ['HTTPS_PROXY', '443'] : ['HTTP_PROXY', '80'];
+  const isSecure = url.protocol === 'https:';
+  const variable = isSecure ? 'HTTPS_PROXY' : 'HTTP_PROXY';
+  const defaultPort = isSecure ? '443' : '80';
   const value = read(variable);
   const host = hostOf(url);
   if (value === '' || isLoopback(host)) return null;
@@ -19,11 +22,14 @@ export function proxyFor(url: URL, env: NodeJS.ProcessEnv): URL | null {
   if (exceptions.some((entry) => isExcepted(host, url.port || defaultPort, entry))) return null;
   const proxy = URL.parse(value.includes('://') ? value : `http://${value}`);
   if (proxy !== null && /^https?:$/.test(proxy.protocol)) return proxy;
-  // The value may contain a password.
+  // The message leaves out the value, which may contain a password.
   throw new Fault('peerUnreachable', `${url.host} cannot be reached: ${variable} is not an HTTP or HTTPS URL`);
 }
 
-/** @param entry `*`, a network, or an address or a domain with an optional port; `.domain` means only its subdomains */
+/**
+ * Returns whether one entry of NO_PROXY matches a host and port.
+ * @param entry `*`, a network, or an address or a domain with an optional port; `.domain` means only its subdomains
+ */
 function isExcepted(host: string, port: string, entry: string): boolean {
   if (entry === '*') return true;
   const [, network = '', prefix] = /^([^/]+)\/(\d{1,3})$/.exec(entry) ?? [];
@@ -35,10 +41,14 @@ function isExcepted(host: string, port: string, entry: string): boolean {
   return name.startsWith('.') ? host.endsWith(name) : host === name || host.endsWith(`.${name}`);
 }
 
-/** @param prefix default: the whole address */
+/**
+ * Returns whether an IP address is in a network.
+ * @param prefix the length of the network's prefix in bits; default: the whole address
+ */
 function isInNetwork(host: string, network: string, prefix?: number): boolean {
   const version = isIP(network);
-  const [family, bits] = version === 4 ? (['ipv4', 32] as const) : (['ipv6', 128] as const);
+  const family = version === 4 ? 'ipv4' : 'ipv6';
+  const bits = version === 4 ? 32 : 128;
   if (version === 0 || isIP(host) !== version || (prefix ?? bits) > bits) return false;
   const list = new BlockList();
   list.addSubnet(network, prefix ?? bits, family);

@@ -5,7 +5,7 @@ import { abortable } from '../../../src/async/wait.ts';
 import { errorCode, Rejection } from '../../../src/base/errors.ts';
 import { hostOf } from '../net/address.ts';
 
-// The checks that keep requests to hosts which a server has named out of private networks. They throw Rejection
+// The checks in this file keep requests out of private networks if a server has named their hosts. They throw Rejection
 // `forbidden`.
 
 export type Lookup = (host: string) => Promise<readonly LookupAddress[]>;
@@ -13,14 +13,20 @@ export type Lookup = (host: string) => Promise<readonly LookupAddress[]>;
 /** Names without a domain, and the domains that are reserved or customary for private networks. */
 const PRIVATE_NAME = /^[^.]*\.?$|\.(?:localhost|localdomain|local|internal|arpa|lan|home|corp|svc)\.?$/;
 
-/** Checks what needs no look-up. */
+/**
+ * Refuses a URL without HTTPS, or whose host is an IP address that is not public. Names are checked when they are
+ * resolved.
+ */
 export function expectPublicUrl(url: URL): void {
   const host = hostOf(url);
   if (url.protocol !== 'https:') throw new Rejection('forbidden', `${url.host} would be used without encryption`);
   if (isIP(host) !== 0 && !isPublicAddress(host)) throw notPublic(host);
 }
 
-/** For direct connections. The address that was checked is the one that is used: a second look-up could differ. */
+/**
+ * Returns the look-up function for direct connections, which yields only public addresses. The connection uses the very
+ * address that was checked, because a second look-up could give another one.
+ */
 export function lookupPublic(lookup: Lookup): LookupFunction {
   return (host, options, callback) => {
     const choose = (found: readonly LookupAddress[]): void => {
@@ -35,9 +41,9 @@ export function lookupPublic(lookup: Lookup): LookupFunction {
 }
 
 /**
- * For connections through a proxy. That chooses the address itself, so all of them must be public. Machines behind a
- * proxy often cannot resolve names of the internet, so a name without any address is left to the proxy. Wherever it
- * leads, only a host with a valid certificate for that name gets the request.
+ * Checks the name of a host that is reached through a proxy. The proxy chooses the address itself, so all addresses
+ * must be public. Machines behind a proxy often cannot resolve names of the internet, so a name without any address is
+ * left to the proxy. Wherever that name leads, only a host with a valid certificate for it gets the request.
  */
 export async function expectPublicName(url: URL, lookup: Lookup, signal: AbortSignal): Promise<void> {
   const host = hostOf(url);
@@ -47,7 +53,7 @@ export async function expectPublicName(url: URL, lookup: Lookup, signal: AbortSi
   if (!found.every(({ address }) => isPublicAddress(address))) throw notPublic(host);
 }
 
-/** The second code is that of a machine without a name server. */
+/** Treats an unknown name as one without addresses. `EAI_AGAIN` is what a machine without a name server reports. */
 function noneIfUnknown(error: unknown): readonly LookupAddress[] {
   const code = errorCode(error);
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return [];
@@ -78,7 +84,7 @@ for (const [network, prefix] of [
 ] as const) {
   RESERVED.addSubnet(network, prefix, 'ipv4');
 }
-// Teredo and 6to4 contain IPv4 addresses.
+// These networks include those of Teredo and 6to4, whose addresses contain IPv4 addresses.
 for (const [network, prefix] of [
   ['2001::', 23],
   ['2001:db8::', 32],
@@ -90,7 +96,7 @@ for (const [network, prefix] of [
 const GLOBAL = new BlockList();
 GLOBAL.addSubnet('2000::', 3, 'ipv6');
 
-/** Whether an IP address is on the internet, and not one of this machine. */
+/** Returns whether an IP address is on the internet, and is not one of this machine. */
 export function isPublicAddress(address: string): boolean {
   const version = isIP(address);
   if (version === 0 || isOwn(address)) return false;

@@ -38,7 +38,10 @@ export const ALL_TABLES: OpeningScope = { ranges: [], bytes: Infinity };
 /** Verifying this many bytes adds about a fifth of a second to a start. */
 export const OPENING_BYTES = 32 * 1024 * 1024;
 
-/** Verifies a closed database, if the folder has one. @throws Fault `corrupt`; a system error */
+/**
+ * Verifies a closed database, if the folder has one.
+ * @throws Fault `corrupt`; a system error
+ */
 export async function checkBeforeOpening(folder: string, scope: OpeningScope): Promise<void> {
   const manifest = await readManifest(folder);
   if (manifest === null) return await expectNoTables(folder);
@@ -63,7 +66,7 @@ export interface PassStep {
 }
 
 export interface StepResult {
-  /** The `below` of the next step; null if the pass is complete. */
+  /** The `below` of the next step, or null if the pass is complete. */
   readonly next: number | null;
   readonly verifiedBytes: number;
 }
@@ -80,7 +83,7 @@ export async function checkWhileOpen(folder: string, step: PassStep): Promise<St
     await verifyCompacted(folder);
     return result;
   } catch (error) {
-    // Without the mark, the damage is found again soon after the next opening.
+    // If the mark cannot be written, the damage is still found again soon after the next opening.
     if (error instanceof Fault) await writeFile(join(folder, SUSPECT), '').catch(() => undefined);
     throw error;
   }
@@ -96,7 +99,10 @@ async function verifyStep(folder: string, tables: readonly Table[], step: PassSt
   return { next: null, verifiedBytes };
 }
 
-/** Without `CURRENT`, LevelDB would delete the tables, and open the rest of its write-ahead log as a whole database. */
+/**
+ * Throws if a folder without `CURRENT` has tables. LevelDB would delete them, and open the rest of its write-ahead log
+ * as a whole database.
+ */
 async function expectNoTables(folder: string): Promise<void> {
   const names = existsSync(folder) ? await readdir(folder) : [];
   if (names.some((name) => name.endsWith('.ldb'))) throw new Fault('corrupt', `${join(folder, 'CURRENT')} is missing`);
@@ -126,11 +132,14 @@ function overlaps({ firstKey, lastKey }: Table, { gte, lt }: KeyRange): boolean 
 
 async function hold(folder: string, { name }: Table): Promise<void> {
   const held = join(folder, name + HELD);
-  // The table may have just been compacted, and some file systems have no hard links.
+  // A failure is ignored, because the table may have just been compacted, and some file systems have no hard links.
   if (!existsSync(held)) await link(join(folder, name), held).catch(() => undefined);
 }
 
-/** A damaged table stays held, so that every later check fails too. */
+/**
+ * Verifies the held tables that a compaction has removed, and releases them. A damaged table stays held, so that every
+ * later check fails too.
+ */
 async function verifyCompacted(folder: string): Promise<void> {
   const inodeOf = (path: string) => statSync(path, { bigint: true, throwIfNoEntry: false })?.ino;
   for (const name of await readdir(folder)) {
@@ -142,7 +151,7 @@ async function verifyCompacted(folder: string): Promise<void> {
   }
 }
 
-/** A table that a compaction has removed meanwhile is left to `verifyCompacted`. */
+/** Verifies the checksums of a table. A table that a compaction has removed meanwhile is left to `verifyCompacted`. */
 async function verifyTable(path: string): Promise<void> {
   const table = await readIfPresent(path).catch((error: unknown) => {
     throw errorCode(error) === 'EIO' ? new Fault('corrupt', `the disk cannot read ${path}`, { cause: error }) : error;

@@ -1,6 +1,9 @@
 import { crc32c } from '../../../src/base/crc32c.ts';
 
-/** The checksum in all files of LevelDB. It is masked, because checked data may contain CRCs (util/crc32c.h). */
+/**
+ * Returns the checksum that all files of LevelDB use. It is masked, because checked data may contain CRCs
+ * (util/crc32c.h).
+ */
 export function maskedCrc(bytes: Uint8Array): number {
   const crc = crc32c(bytes);
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;

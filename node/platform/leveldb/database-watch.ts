@@ -13,13 +13,13 @@ export interface CheckThread {
 const MIB = 1024 * 1024;
 
 export const WATCH_LIMITS = {
-  /** A compacted table occupies its space for this long. */
+  /** The time between two steps. A compacted table keeps occupying its space for up to this long. */
   stepMs: 10_000,
   stepBytes: 256 * MIB,
   /** The pause after a pass grows with the database, so that the passes read less than this on average. */
   bytesPerSecond: MIB,
   leastPauseMs: 10 * 60_000,
-  /** A smaller database is verified faster than a thread starts. */
+  /** The size above which a database is verified in a thread. A smaller one is verified faster than a thread starts. */
   threadBytes: 4 * MIB,
 };
 
@@ -31,7 +31,7 @@ export class DatabaseWatch {
   readonly #checks = new Semaphore(1);
   readonly #timer: Repeating;
   #pass = { dueAt: 0, below: Infinity, verifiedBytes: 0 };
-  /** The files of LevelDB at the last step. */
+  /** The names of LevelDB's files at the last step, joined into one text. */
   #files = '';
   #thread: Thread<CheckThread> | null = null;
   #isStepping = false;
@@ -45,7 +45,10 @@ export class DatabaseWatch {
     this.#timer = every(limits.stepMs, () => void this.step()).unref();
   }
 
-  /** Verifies all tables without pauses. @throws Fault `corrupt`, `stopping`; a system error */
+  /**
+   * Verifies all tables without pauses.
+   * @throws Fault `corrupt`, `stopping`; a system error
+   */
   async checkAll(): Promise<void> {
     await this.#check({ below: Infinity, bytes: Infinity });
   }
@@ -117,10 +120,14 @@ export class DatabaseWatch {
   }
 }
 
-/** Write-ahead logs are not verified while they are written, so they do not count. */
+/**
+ * Returns whether the files of a database exceed a size. Write-ahead logs do not count, because they are not verified
+ * while they are written.
+ */
 async function hasMoreBytes(folder: string, limit: number): Promise<boolean> {
   let bytes = 0;
   for (const name of await readdir(folder)) {
+    // A file that cannot be examined counts as empty: a compaction may have just removed it.
     if (!name.endsWith('.log')) bytes += (await stat(join(folder, name)).catch(() => null))?.size ?? 0;
     if (bytes > limit) return true;
   }

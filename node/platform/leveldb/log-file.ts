@@ -20,7 +20,7 @@ export interface LogRecord {
 export interface LogFile {
   /** The records before the first one that is incomplete or damaged. */
   readonly records: readonly LogRecord[];
-  /** `unfinished`: nothing follows them, or only what a crash during a write leaves. */
+  /** What follows the records. It is `unfinished` if that is nothing, or only what a crash during a write leaves. */
   readonly rest: 'unfinished' | 'damaged';
 }
 
@@ -45,7 +45,10 @@ export function readLogFile(bytes: Buffer): LogFile {
   }
 }
 
-/** Erases each block from its first damaged fragment on, so that LevelDB skips that part without checksums too. */
+/**
+ * Erases each block from its first damaged fragment on, so that LevelDB skips that part even though it verifies no
+ * checksums.
+ */
 export function eraseDamagedFragments(bytes: Buffer): void {
   for (let start = 0; start < bytes.length; start += BLOCK_BYTES) {
     const block = bytes.subarray(start, start + BLOCK_BYTES);
@@ -68,7 +71,7 @@ function readFragment(bytes: Buffer, from: number): Fragment | LogFile['rest'] {
   return { type, content: bytes.subarray(at + HEADER_BYTES, end), end };
 }
 
-/** The write-ahead logs of a database, oldest first. */
+/** Returns the names of a database's write-ahead logs, oldest first. */
 export async function logNames(folder: string): Promise<readonly string[]> {
   try {
     const names = (await readdir(folder)).filter((name) => LOG_NAME.test(name));

@@ -4,9 +4,12 @@ import { readIfPresent } from '../fs/files.ts';
 import { Cursor } from './coding.ts';
 import { readLogFile } from './log-file.ts';
 
-/** The fields of a record of the manifest (LevelDB's db/version_edit.cc). All others are single numbers. */
+/**
+ * The tags of the fields in a record of the manifest (LevelDB's db/version_edit.cc). All other fields are single
+ * numbers.
+ */
 const TAGS = { comparator: 1, logNumber: 2, compactPointer: 5, deletedFile: 6, newFile: 7 } as const;
-/** A sequence number and a type follow each key. */
+/** The size of the sequence number and type that follow each key. */
 const KEY_SUFFIX_BYTES = 8;
 const CURRENT = /^(MANIFEST-[0-9]+)\n$/;
 
@@ -14,7 +17,7 @@ export interface Table {
   readonly number: number;
   readonly name: string;
   readonly bytes: number;
-  /** The range of its keys, in Latin-1. */
+  /** The smallest key of the table. Both keys are decoded as Latin-1. */
   readonly firstKey: string;
   readonly lastKey: string;
 }
@@ -23,11 +26,14 @@ export interface Manifest {
   readonly path: string;
   /** The complete tables that make up the database, newest first. */
   readonly tables: readonly Table[];
-  /** The name of the oldest write-ahead log that is not in the tables; null in a new database. */
+  /** The name of the oldest write-ahead log whose contents are not in the tables, or null in a new database. */
   readonly log: string | null;
 }
 
-/** Returns null if the folder has no database yet. @throws Fault `corrupt`; a system error */
+/**
+ * Reads the current manifest. Returns null if the folder has no database yet.
+ * @throws Fault `corrupt`; a system error
+ */
 export async function readManifest(folder: string): Promise<Manifest | null> {
   const pointer = join(folder, 'CURRENT');
   const current = await readIfPresent(pointer);
@@ -35,7 +41,8 @@ export async function readManifest(folder: string): Promise<Manifest | null> {
   const name = CURRENT.exec(current.toString('latin1'))?.[1];
   const bytes = name === undefined ? null : await readIfPresent(join(folder, name));
   if (name === undefined || bytes === null) {
-    // Each opening replaces the manifest, and a database is opened again after a failed write.
+    // The manifest may have been replaced since `CURRENT` was read: each opening replaces it, and a database is opened
+    // again after a failed write.
     if ((await readIfPresent(pointer))?.equals(current) !== true) return await readManifest(folder);
     throw new Fault('corrupt', `${pointer} does not name an existing manifest`);
   }
@@ -52,7 +59,10 @@ interface Version {
   log: string | null;
 }
 
-/** A table that moves to another level is deleted and then added by the same edit, so levels can be ignored. */
+/**
+ * Applies one record of the manifest. Levels can be ignored, because a table that moves to another level is deleted and
+ * then added by the same edit.
+ */
 function applyEdit(version: Version, edit: Cursor): void {
   while (!edit.isAtEnd) {
     const tag = edit.varint();

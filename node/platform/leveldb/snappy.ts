@@ -1,7 +1,7 @@
 import { Cursor } from './coding.ts';
 
 const ELEMENTS = { literal: 0, shortCopy: 1, copy: 2, farCopy: 3 } as const;
-/** The tag of a longer literal only says how many bytes its length has. */
+/** The longest literal whose length is in its tag. The tag of a longer one only says how many bytes its length has. */
 const LENGTH_IN_TAG_MAX = 60;
 
 /** Decompresses bytes whose checksum was verified (Snappy's format_description.txt). */

@@ -35,7 +35,10 @@ export function invalidateBlock(table: Buffer, { offset, size }: Block): void {
   table[offset + size] = UNKNOWN_COMPRESSION;
 }
 
-/** The footer has no checksum, but its last two blocks must fill the space before it exactly. */
+/**
+ * Returns the locations of the metaindex and index blocks, or null if the footer is damaged. The footer has no
+ * checksum, but these two blocks must fill the space before it exactly.
+ */
 function readFooter(table: Buffer): { readonly metaindex: Block; readonly index: Block } | null {
   const start = table.length - FOOTER_BYTES;
   if (start < 0 || !table.subarray(-MAGIC.length).equals(MAGIC)) return null;
@@ -50,7 +53,10 @@ function readFooter(table: Buffer): { readonly metaindex: Block; readonly index:
   }
 }
 
-/** An entry of the index has three lengths, the end of its key, and the place of a block. Restart points follow. */
+/**
+ * Returns the data blocks that an index block lists. An entry has three lengths, the end of its key, and the location
+ * of a block. Restart points follow the entries.
+ */
 function dataBlocks(index: Buffer): Block[] {
   const restartPoints = index.readUInt32LE(index.length - 4);
   const entries = new Cursor(index.subarray(0, index.length - 4 * (restartPoints + 1)));

@@ -11,7 +11,7 @@ const PORT_MAX = 65535;
 export const OWN_ADDRESSES_MAX = 16;
 
 /**
- * A multiaddr (`/ip4/10.0.0.1/tcp/7001/p2p/12D3…`) or `HOST:PORT` (`node1:7001`, `[::1]:7001`).
+ * Parses a multiaddr (`/ip4/10.0.0.1/tcp/7001/p2p/12D3…`) or `HOST:PORT` (`node1:7001`, `[::1]:7001`).
  * @throws Rejection `invalidRequest`
  */
 export function parseAddress(text: string): Multiaddr {
@@ -31,7 +31,7 @@ export function multiaddrOf({ host, port }: Address): Multiaddr {
   throw notAnAddress(`${host}:${port}`);
 }
 
-/** The peer id at the end of a multiaddr; null when it has none. */
+/** Returns the peer id at the end of a multiaddr, or null if it has none. */
 export function peerOf(address: Multiaddr): string | null {
   return address.getComponents().findLast((component) => component.name === 'p2p')?.value ?? null;
 }
@@ -53,7 +53,10 @@ export function isLoopback(address: Multiaddr): boolean {
   return first.value === 'localhost';
 }
 
-/** A node that listens on all interfaces also has loopback addresses, which are useless to other machines. */
+/**
+ * Drops the loopback addresses, unless there are no others. A node that listens on all interfaces also has such
+ * addresses, which are useless to other machines.
+ */
 export function preferReachable(addresses: readonly Multiaddr[]): Multiaddr[] {
   const reachable = addresses.filter((address) => !isLoopback(address));
   return reachable.length > 0 ? reachable : [...addresses];

@@ -10,7 +10,10 @@ import type { TrafficMeter } from './traffic.ts';
 
 export type OpenHandler = (from: NodeId, body: Uint8Array, signal: AbortSignal) => AsyncIterable<Uint8Array>;
 
-/** The client side: one stream per request. @throws Fault `peerUnreachable`; the errors of the handler */
+/**
+ * Sends a request on a new stream, and yields the bytes of the answer. `BytesResponder` is the other side.
+ * @throws Fault `peerUnreachable`; the errors of the handler
+ */
 export async function* readBytes(
   dependencies: { readonly connection: Connection; readonly protocol: string; readonly meter: TrafficMeter },
   body: Uint8Array,
@@ -61,7 +64,7 @@ export async function openStream(
   }
 }
 
-/** The server side: reads the request, then sends what the handler yields, limited by the speed of the reader. */
+/** Serves one stream. It reads the request and then sends what the handler yields, no faster than the peer reads it. */
 export class BytesResponder {
   readonly #from: NodeId;
   readonly #stream: Stream;
@@ -142,7 +145,10 @@ export class BytesResponder {
     }
   }
 
-  /** libp2p's own `onDrain` waits only the first time; after that it always resolves immediately. */
+  /**
+   * Waits until the stream accepts more data. libp2p's own `onDrain` waits only the first time, and after that always
+   * resolves immediately.
+   */
   async #drained(): Promise<void> {
     const stream = this.#stream;
     while (stream.writableNeedsDrain && stream.status === 'open') {

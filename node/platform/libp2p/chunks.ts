@@ -10,7 +10,7 @@ export const CHUNK_TYPES = { request: 0, chunk: 1, end: 2, error: 3 } as const;
 
 const NOTHING = new Uint8Array(0);
 
-/** The complete frame including its length. */
+/** Returns a complete frame, including its length. */
 export function encodeChunk(
   type: (typeof CHUNK_TYPES)[keyof typeof CHUNK_TYPES],
   payload: Uint8Array = NOTHING,
@@ -22,7 +22,7 @@ export function encodeChunk(
   return frame;
 }
 
-/** Maximum bytes of an error frame, including its message. */
+/** The maximum size of an error frame in bytes, including its message. */
 const ERROR_BYTES = 64 * 1024;
 
 /** Reads chunks from a stream, which is paused while too many of them are unread. */
@@ -62,7 +62,7 @@ export class ChunkReader {
 
   async *chunks(): AsyncGenerator<Uint8Array> {
     for (;;) {
-      const chunk = this.#take();
+      const chunk = this.#nextChunk();
       if (chunk !== null) yield chunk;
       else if (this.#end === null) await new Promise<void>((resolve) => (this.#wake = resolve));
       else if (this.#end.error === null) return;
@@ -70,7 +70,7 @@ export class ChunkReader {
     }
   }
 
-  #take(): Uint8Array | null {
+  #nextChunk(): Uint8Array | null {
     const chunk = this.#unread.shift();
     if (chunk === undefined) return null;
     this.#unreadBytes -= chunk.length;
@@ -113,7 +113,7 @@ export class ChunkReader {
     }
   }
 
-  /** A stream that ends without an end frame was interrupted. */
+  /** Fails the reading unless it has ended already: a stream that closes without an end frame was interrupted. */
   #interrupt(cause: Error | null): void {
     if (this.#end !== null) return;
     this.fail(new Fault('peerUnreachable', 'the stream was interrupted', { cause: cause ?? undefined }));
@@ -125,8 +125,8 @@ export class ChunkReader {
 
   #resume(): void {
     if (this.#stream.readStatus !== 'paused') return;
-    // `resume` delivers the data that had arrived and then lets the peer continue. A pause in between would be undone, and
-    // the stream reset once its read buffer is full.
+    // `resume` delivers the data that had arrived and then lets the peer continue. A pause in between would be undone,
+    // and the stream reset once its read buffer is full.
     this.#isResuming = true;
     try {
       this.#stream.resume();

@@ -5,7 +5,7 @@ import { FRAME_HEADER_BYTES, prefixLength } from './framing.ts';
 import type { NetworkLimits } from './limits.ts';
 import type { TrafficMeter } from './traffic.ts';
 
-/** A libp2p stream as a stream of Node.js, in both directions and with back-pressure in both. */
+/** Wraps a libp2p stream as a duplex stream of Node.js, with back-pressure in both directions. */
 export class DuplexStream extends Duplex {
   readonly #stream: Stream;
   readonly #meter: TrafficMeter;
@@ -86,7 +86,10 @@ export class DuplexStream extends Duplex {
     if (!this.#isResuming) this.#pauseIfFull();
   }
 
-  /** Once more is wanted, `_read` is not called again before something has arrived. */
+  /**
+   * Pauses the stream if the read buffer is full and no data is wanted. It must not pause while `_read` awaits data,
+   * because Node.js does not call `_read` again before something has arrived.
+   */
   #pauseIfFull(): void {
     const isFull = !this.#isWanted && this.readableLength >= this.readableHighWaterMark;
     if (isFull && this.#stream.readStatus === 'readable') this.#stream.pause();
@@ -104,7 +107,10 @@ export function writeFirstFrame(stream: Duplex, body: Uint8Array): void {
   stream.write(prefixLength(body));
 }
 
-/** Reads the first frame and leaves the rest in the stream. @throws Error when the stream ends before, or it is too long */
+/**
+ * Reads the first frame, and leaves the rest in the stream.
+ * @throws Error if the stream ends before the frame does, or the frame is too long
+ */
 export async function readFirstFrame(stream: Duplex, maxBytes: number, signal: AbortSignal): Promise<Uint8Array> {
   const header = await readBytes(stream, FRAME_HEADER_BYTES, signal);
   const length = header.readUInt32BE();
@@ -115,18 +121,18 @@ export async function readFirstFrame(stream: Duplex, maxBytes: number, signal: A
 function readBytes(stream: Duplex, length: number, signal: AbortSignal): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const settle = (finish: () => void): void => {
-      stream.off('readable', look).off('close', fail).off('end', fail);
+      stream.off('readable', tryRead).off('close', fail).off('end', fail);
       signal.removeEventListener('abort', fail);
       finish();
     };
     const fail = (): void => settle(() => reject(new Error('the stream ended before its first frame')));
-    const look = (): void => {
+    const tryRead = (): void => {
       const bytes = stream.read(length) as Buffer | null;
       if (bytes !== null && bytes.length === length) settle(() => resolve(bytes));
     };
-    stream.on('readable', look).on('close', fail).on('end', fail);
+    stream.on('readable', tryRead).on('close', fail).on('end', fail);
     signal.addEventListener('abort', fail);
     if (signal.aborted || stream.destroyed) fail();
-    else look();
+    else tryRead();
   });
 }

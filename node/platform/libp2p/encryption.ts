@@ -12,8 +12,9 @@ export const KEYED_NOISE_PROTOCOL = '/quorate/keyed-noise/1';
 const READY = Uint8Array.of(0);
 
 /**
- * Every connection begins in the private network, where the two ends choose a protocol and perform a Noise handshake.
- * Members of version 0.3 and earlier choose plain Noise, and encrypt all bytes twice.
+ * Returns the options of libp2p that encrypt connections. Every connection begins in the private network, where the two
+ * ends choose a protocol and perform a Noise handshake. Members of version 0.3 and earlier choose plain Noise, and
+ * encrypt all bytes twice.
  */
 export function encryption(keys: ClusterKeySource) {
   const connectionProtector = (): ConnectionProtector => ({
@@ -24,8 +25,8 @@ export function encryption(keys: ClusterKeySource) {
 }
 
 /**
- * The library's Noise with a handshake that depends on the cluster key, after which the cipher of the private network is
- * no longer needed. With both ciphers, the upload of 10,000 files takes 19 % longer.
+ * Returns the library's Noise with a handshake that depends on the cluster key, after which the cipher of the private
+ * network is no longer needed. With both ciphers, the upload of 10,000 files takes 19 % longer.
  */
 function keyedNoise(components: NoiseComponents): ConnectionEncrypter {
   const createNoise = ({ clusterKey }: PrivateConnection): ConnectionEncrypter =>

@@ -27,7 +27,10 @@ export function encodeError(error: unknown): Uint8Array {
   return pack({ type: 'fault', code: 'peerUnreachable', message: 'the peer failed while it handled the request' });
 }
 
-/** A code that this version does not know is passed on unchanged, since it says more than a generic one. */
+/**
+ * Decodes the result of `encodeError`. A code that this version does not know is kept, since it says more than a
+ * generic one.
+ */
 export function decodeError(bytes: Uint8Array): Rejection | Fault {
   try {
     const { type, code, message, details } = wireSchema.parse(unpack(bytes));

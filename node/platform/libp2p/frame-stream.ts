@@ -13,7 +13,7 @@ export interface FrameStreamDependencies {
 
 export interface FrameStreamOptions {
   readonly maxFrameBytes: number;
-  /** Maximum bytes that are buffered here while the peer or the network is too slow. */
+  /** The maximum number of bytes that are buffered here while the peer or the network is too slow. */
   readonly maxBufferedBytes: number;
 }
 
@@ -94,7 +94,10 @@ export class FrameStream {
     this.#decoder.push(chunk);
   }
 
-  /** These streams are used in both directions, so a half-closed one is useless. */
+  /**
+   * Closes this side after the peer has closed its own. These streams are used in both directions, so a half-closed one
+   * is useless.
+   */
   #remoteClosed(): void {
     const reason = this.#decoder.partialBytes > 0 ? new Error('the stream ended inside a frame') : null;
     if (reason === null) void this.stream.close().catch((error) => this.stream.abort(asError(error)));

@@ -15,7 +15,10 @@ export class FrameDecoder {
   #frame: Uint8Array | null = null;
   #frameBytes = 0;
 
-  /** @param onFrame receives each frame in a buffer of its own; with `views`, as part of its chunk if it is in one */
+  /**
+   * @param onFrame receives each frame in a buffer of its own. With `frames: 'views'`, a frame that lies within one
+   * chunk is passed as a view of that chunk instead.
+   */
   constructor(
     onFrame: (frame: Uint8Array) => void,
     options: { readonly maxFrameBytes: number; readonly frames?: 'own' | 'views' },
@@ -34,11 +37,11 @@ export class FrameDecoder {
   push(chunk: Uint8Array): void {
     let at = 0;
     while (at < chunk.length) {
-      at += this.#frame === null ? this.#takeHeader(chunk, at) : this.#takeBody(this.#frame, chunk, at);
+      at += this.#frame === null ? this.#consumeHeader(chunk, at) : this.#consumeBody(this.#frame, chunk, at);
     }
   }
 
-  #takeHeader(chunk: Uint8Array, from: number): number {
+  #consumeHeader(chunk: Uint8Array, from: number): number {
     const taken = Math.min(FRAME_HEADER_BYTES - this.#headerBytes, chunk.length - from);
     this.#header.set(chunk.subarray(from, from + taken), this.#headerBytes);
     this.#headerBytes += taken;
@@ -53,13 +56,14 @@ export class FrameDecoder {
       this.#onFrame(chunk.subarray(from + taken, from + taken + length));
       return taken + length;
     }
-    // Not from Node's buffer pool: a frame that is kept for long would keep the whole pool slab in memory.
+    // The frame does not use Node's buffer pool, because keeping it for long would keep a whole slab of the pool in
+    // memory.
     this.#frame = Buffer.allocUnsafeSlow(length);
     this.#frameBytes = 0;
     return taken;
   }
 
-  #takeBody(frame: Uint8Array, chunk: Uint8Array, from: number): number {
+  #consumeBody(frame: Uint8Array, chunk: Uint8Array, from: number): number {
     const taken = Math.min(frame.length - this.#frameBytes, chunk.length - from);
     frame.set(chunk.subarray(from, from + taken), this.#frameBytes);
     this.#frameBytes += taken;
@@ -73,7 +77,7 @@ export class FrameDecoder {
   }
 }
 
-/** A copy of the bytes, preceded by their length. */
+/** Returns a copy of the bytes, preceded by their length. */
 export function prefixLength(bytes: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(FRAME_HEADER_BYTES + bytes.length);
   frame.writeUInt32BE(bytes.length);

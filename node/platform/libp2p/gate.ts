@@ -94,6 +94,7 @@ export class Gate {
     for (const connection of this.#strangers.keys()) connection.abort(new Error('not a member'));
   }
 
+  /** Wraps the handler of a protocol so that it refuses the streams of strangers. */
   guard(protocol: string, handler: StreamHandler): StreamHandler {
     return (stream: Stream, connection: Connection) => {
       const from = connection.remotePeer.toString();
@@ -105,8 +106,9 @@ export class Gate {
   }
 
   /**
-   * For services that register protocols of their own. Their streams are guarded. They are notified of a peer not when
-   * it connects but when `introduce` is called, after both sides have recognised each other as members.
+   * Wraps the registrar for a service that registers protocols of its own, so that its streams are guarded. The service
+   * is notified of a peer not when that connects but when `introduce` is called, after both sides have recognised each
+   * other as members.
    */
   guardRegistrar<Registrar extends ProtocolRegistrar>(registrar: Registrar): Registrar {
     const handle: ProtocolRegistrar['handle'] = (protocol, handler, options) =>
@@ -125,10 +127,12 @@ export class Gate {
     });
   }
 
+  /** Notifies the guarded services that a member is connected. */
   introduce(connection: Connection): void {
     for (const topology of this.#topologies) void topology.onConnect?.(connection.remotePeer, connection);
   }
 
+  /** Notifies the guarded services that a member is no longer connected. */
   withdraw(connection: Connection): void {
     for (const topology of this.#topologies) void topology.onDisconnect?.(connection.remotePeer);
   }

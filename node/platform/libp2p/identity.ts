@@ -12,7 +12,7 @@ const SEED_BYTES = 32;
 
 /** The storage for the node's secrets: small files that only the owner can read. */
 export interface SecretFolder {
-  /** Null when the secret does not exist. */
+  /** Returns the text of a secret, or null if it does not exist. */
   readSecret(name: typeof NODE_KEY): Promise<string | null>;
   writeSecret(name: typeof NODE_KEY, text: string): Promise<void>;
 }
@@ -49,7 +49,10 @@ export function decodeNodeKey(bytes: Uint8Array): PrivateKey {
   throw new Fault('corrupt', "the node's key is damaged, or is not an Ed25519 key");
 }
 
-/** The stored key has its private and its public half. The second follows from the first, and so serves as a checksum. */
+/**
+ * Returns whether the two halves of a stored key belong together. The public half follows from the private one, and so
+ * serves as a checksum.
+ */
 function isPair({ raw, publicKey }: PrivateKey): boolean {
   const key = Buffer.concat([PKCS8_PREFIX, raw.subarray(0, SEED_BYTES)]);
   const derived = createPublicKey(createPrivateKey({ key, format: 'der', type: 'pkcs8' })).export({ format: 'jwk' });
@@ -60,17 +63,18 @@ export function nodeIdOf(key: PrivateKey): NodeId {
   return peerIdFromPrivateKey(key).toString() as NodeId;
 }
 
-/** @returns the signature in base64url */
+/** Signs a text with a node's key, and returns the signature in base64url. */
 export async function signAs(key: PrivateKey, text: string): Promise<string> {
   return Buffer.from(await key.sign(Buffer.from(text))).toString('base64url');
 }
 
-/** Whether the node with this id signed the text. The id contains the public key. */
+/** Returns whether the node with this id signed the text. The id contains the public key. */
 export async function isSignedBy(node: string, text: string, signature: string): Promise<boolean> {
   try {
     const { publicKey } = peerIdFromString(node);
     return publicKey !== undefined && (await publicKey.verify(Buffer.from(text), Buffer.from(signature, 'base64url')));
   } catch {
+    // A malformed id or signature proves nothing.
     return false;
   }
 }

@@ -19,7 +19,7 @@ export interface HostDependencies extends TransportDependencies {
 
 export interface HostOptions {
   readonly listen: Address;
-  /** Empty: announce the bound addresses. */
+  /** The addresses to announce. If the list is empty, the bound addresses are announced. */
   readonly announce: readonly Multiaddr[];
   readonly limits: NetworkLimits;
 }

@@ -2,11 +2,14 @@
  * All limits of the peer-to-peer network. They are internal; `createPeerNetwork` accepts overrides, mostly for tests.
  */
 export const NETWORK_LIMITS = {
-  /** Connections of all kinds at one node. A member uses up to three: control, bulk and a duplicate after a race. */
+  /**
+   * The maximum number of connections of all kinds at one node. A member uses up to three: control, bulk and a
+   * duplicate after a race.
+   */
   maxConnections: 4096,
   /**
-   * Inbound connections per second from one remote host. With libp2p's default of 5, the sixth node of a machine is
-   * reset.
+   * The maximum number of inbound connections per second from one remote host. With libp2p's default of 5, the sixth
+   * node of a machine is reset.
    */
   inboundConnectionsPerSecond: 512,
   maxPendingInboundConnections: 512,
@@ -18,10 +21,10 @@ export const NETWORK_LIMITS = {
   upgradeTimeoutMs: 5000,
   streamOpenTimeoutMs: 3000,
 
-  /** Streams of one protocol on one connection, except for those of `open()`. */
+  /** The maximum number of streams of one protocol on one connection, except for those of `open()`. */
   streamsPerProtocol: 64,
   streamsPerConnection: 1024,
-  /** Concurrent `open()` streams to, and from, one peer. */
+  /** The maximum number of concurrent `open()` streams to one peer, and also from one peer. */
   openStreamsPerPeer: 512,
 
   /**
@@ -37,23 +40,26 @@ export const NETWORK_LIMITS = {
   raftBufferBytes: 64 * 1024 * 1024,
   rpcFrameBytes: 32 * 1024 * 1024,
   rpcBufferBytes: 64 * 1024 * 1024,
-  /** Unanswered requests on one stream, enforced on both sides. */
+  /** The maximum number of unanswered requests on one stream, enforced on both sides. */
   rpcInflight: 8192,
-  /** Maximum bytes of an `open()` request, and of one chunk of its answer. */
+  /** The maximum size of an `open()` request. `chunkBytes` is that of one chunk of its answer. */
   openRequestBytes: 256 * 1024,
   chunkBytes: 64 * 1024,
-  /** Received but unread bytes above which a stream is paused. */
+  /** The number of received but unread bytes above which a stream is paused. */
   unreadChunkBytes: 512 * 1024,
   joinFrameBytes: 256 * 1024,
   joinTimeoutMs: 30_000,
   joinsInflight: 32,
 
-  /** A member that does not answer this many consecutive pings is considered down. */
+  /** The time between two pings. A member that does not answer `missedPings` of them in a row is considered down. */
   pingIntervalMs: 1000,
   missedPings: 3,
   /** A member must answer on the control stream within this time of the connection. */
   sessionReadyTimeoutMs: 5000,
-  /** The whole check for a copy of a member, which may wait `streamOpenTimeoutMs` for each of two processes. */
+  /**
+   * The time limit of the whole check for a copy of a member, which may wait `streamOpenTimeoutMs` for each of two
+   * processes.
+   */
   copyCheckMs: 10_000,
   positionBytes: 4096,
   /**
@@ -83,15 +89,16 @@ export const NETWORK_LIMITS = {
   bulkIdleMs: 30_000,
 
   /**
-   * Consecutive failed dials before the DHT is queried for newer addresses, and the minimum time between two queries.
+   * The number of consecutive failed dials before the DHT is queried for newer addresses. `lookupIntervalMs` is the
+   * minimum time between two queries.
    */
   dialsBeforeLookup: 3,
   lookupIntervalMs: 5000,
   lookupTimeoutMs: 3000,
 
   /**
-   * Connections of peers that have the cluster key but are not members, and their maximum duration, which must exceed
-   * that of a join.
+   * The maximum number of connections of peers that have the cluster key but are not members. `strangerGraceMs` is how
+   * long they may stay, which must exceed the duration of a join.
    */
   maxStrangers: 32,
   strangerGraceMs: 45_000,

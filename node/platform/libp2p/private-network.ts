@@ -14,9 +14,9 @@ const BLOCK_BYTES = 64;
 type Cipher = (bytes: Uint8Array) => Uint8Array;
 
 /**
- * libp2p's private network, version 1: each end sends a nonce, and encrypts all that follows with XSalsa20. A dialler
- * uses the first of its keys, and a listener that of the dialler. The package `@libp2p/pnet` cannot be used during a key
- * rotation, because it accepts only one key and chooses the nonce itself.
+ * Starts libp2p's private network, version 1, on a connection: each end sends a nonce, and encrypts all that follows
+ * with XSalsa20. A dialler uses the first of its keys, and a listener uses the dialler's key. The package
+ * `@libp2p/pnet` cannot be used during a key rotation, because it accepts only one key and chooses the nonce itself.
  * @throws Rejection `invalidRequest`; Error when the connection closes first, or the signal's reason
  */
 export async function enterPrivateNetwork(
@@ -35,7 +35,8 @@ export async function enterPrivateNetwork(
   const remoteNonce = (await bytes.read({ ...options, bytes: NONCE_BYTES })).slice();
   if (transport.direction === 'inbound') {
     // Versions 0.1 and 0.2 send no MAC.
-    key = keys.find((one) => timingSafeEqual(signNonce(one, remoteNonce), remoteNonce.subarray(RANDOM_BYTES))) ?? key;
+    const mac = remoteNonce.subarray(RANDOM_BYTES);
+    key = keys.find((candidate) => timingSafeEqual(signNonce(candidate, remoteNonce), mac)) ?? key;
   }
   return new PrivateConnection(bytes.unwrap(), { key, localNonce, remoteNonce });
 }
@@ -76,7 +77,8 @@ export class PrivateConnection extends AbstractMessageStream {
 
   override sendData(data: Parameters<MessageStream['send']>[0]): SendResult {
     const sentBytes = data.byteLength;
-    // A transport that is closing would throw, and the library would reset it before it has delivered the earlier bytes.
+    // A transport that is closing would throw, and the library would reset it before it has delivered the earlier
+    // bytes.
     if (this.#transport.status === 'closing') return { sentBytes, canSendMore: true };
     return { sentBytes, canSendMore: this.#transport.send(this.#encrypt(data.subarray())) };
   }
@@ -103,7 +105,10 @@ function signNonce(key: Uint8Array, nonce: Uint8Array): Uint8Array {
   return mac.subarray(0, NONCE_BYTES - RANDOM_BYTES);
 }
 
-/** The cipher throws after 256 GiB, where the library's block counter ends. The members then connect again. */
+/**
+ * Returns the XSalsa20 cipher for one direction. It throws after 256 GiB, where the library's block counter ends, and
+ * the members then connect again.
+ */
 function createCipher(key: Uint8Array, nonce: Uint8Array): Cipher {
   let position = 0;
   return (bytes) => {

@@ -1,6 +1,6 @@
 /**
- * `control`: proposals and reads for the leader, and forwarded joins. `dispatch`: leases, assignments and
- * cancellations.
+ * A channel for requests between members. `control` carries proposals and reads for the leader, and forwarded joins.
+ * `dispatch` carries leases, assignments and cancellations.
  */
 export type Channel = 'control' | 'dispatch';
 
@@ -9,13 +9,13 @@ export interface ClusterProtocols {
   readonly raft: string;
   readonly channels: Readonly<Record<Channel, string>>;
   readonly bytes: string;
-  /** Streams that are used in both directions. Members of version 0.1 do not support it. */
+  /** The protocol of streams that are used in both directions. Members of version 0.1 do not support it. */
   readonly duplex: string;
-  /** Used by the separate hosts for blobs only. */
+  /** This protocol and `bulkRequests` are used only by the separate hosts for blobs. */
   readonly bulk: string;
   readonly bulkRequests: string;
   readonly join: string;
-  /** Distinguishes members from their copies. Members before version 0.5 do not support it. */
+  /** The protocol that distinguishes members from their copies. Members before version 0.5 do not support it. */
   readonly position: string;
   readonly kad: string;
   readonly capacityTopic: string;

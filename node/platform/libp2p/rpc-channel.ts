@@ -28,7 +28,7 @@ export function encodeRpcFrame(type: RpcType, id: number, body: Uint8Array = NOT
   return frame;
 }
 
-/** Null when the frame is malformed. */
+/** Decodes a frame, or returns null if it is malformed. */
 export function decodeRpcFrame(frame: Uint8Array): RpcFrame | null {
   if (frame.length < RPC_HEADER_BYTES) return null;
   const type = TYPES.get(frame[0] ?? -1);
@@ -114,7 +114,7 @@ export class RpcCaller {
     this.#stream()?.send(encodeRpcFrame('ping', 0));
   }
 
-  /** @returns false when the frame is malformed */
+  /** Handles a frame from the peer. Returns false if the frame is malformed. */
   receive(frame: Uint8Array): boolean {
     const read = decodeRpcFrame(frame);
     if (read === null) return false;
@@ -160,7 +160,7 @@ export class RpcCaller {
 
   #settle(id: number, finish: (pending: Pending) => void): void {
     const pending = this.#pending.get(id);
-    // The answer arrived after the timeout.
+    // No request is pending if its answer arrives after the timeout.
     if (pending === undefined) return;
     this.#pending.delete(id);
     clearTimeout(pending.timer);
@@ -196,7 +196,7 @@ export class RpcResponder {
       readonly handle: (body: Uint8Array) => Promise<Uint8Array>;
       /** Called with errors that are neither a Rejection nor a Fault. */
       readonly onBug: (error: unknown) => void;
-      /** What each answer to a ping carries. Absent: nothing. */
+      /** Returns the body of each answer to a ping. By default the body is empty. */
       readonly pongBody?: (() => Uint8Array) | undefined;
     },
     limits: NetworkLimits,
@@ -208,7 +208,7 @@ export class RpcResponder {
     this.#limits = limits;
   }
 
-  /** @returns false when the frame is malformed */
+  /** Handles a frame from the peer. Returns false if the frame is malformed. */
   receive(frame: Uint8Array): boolean {
     const read = decodeRpcFrame(frame);
     if (read === null) return false;
@@ -244,7 +244,7 @@ export class RpcResponder {
     }
   }
 
-  /** If an answer cannot be sent, the stream is aborted, so that the caller does not wait for it. */
+  /** Sends an answer. If it cannot be sent, the stream is aborted, so that the caller does not wait for it. */
   #reply(frame: Uint8Array): void {
     const stream = this.#stream();
     const outcome = stream.send(frame);

@@ -1,6 +1,6 @@
 import { Counter, type Registry } from 'prom-client';
 
-/** Payload bytes of all streams of this node, including frame headers, without encryption and gossip. */
+/** Counts the bytes on all streams of this node. Frame headers are included, but encryption and gossip are not. */
 export class TrafficMeter {
   #bytesSent = 0;
   #bytesReceived = 0;

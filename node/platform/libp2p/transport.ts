@@ -30,7 +30,10 @@ export interface TransportDependencies {
   readonly gate: Gate;
 }
 
-/** The options that the hosts of the main thread and of the blob thread share. Start the host with `startListening`. */
+/**
+ * Returns the options that the hosts of the main thread and of the blob thread share. Start the host with
+ * `startListening`.
+ */
 export function transportOptions(
   { logger, privateKey, clusterKey, gate }: TransportDependencies,
   limits: NetworkLimits,
@@ -49,11 +52,15 @@ export function transportOptions(
   } satisfies Libp2pOptions;
 }
 
-/** @throws as `listenError`, after stopping the host */
+/**
+ * Starts a host, which binds its address.
+ * @throws the result of `listenError`, after stopping the host
+ */
 export async function startListening(host: Libp2p, purpose: 'p2p' | 'bulk', address: Address): Promise<void> {
   try {
     await host.start();
   } catch (error) {
+    // The failure to start is the one to report, so a failure to stop is ignored.
     await Promise.resolve(host.stop()).catch(() => {});
     throw listenError(purpose, formatAddress(address), error);
   }
@@ -85,8 +92,8 @@ const LINK_LOCAL_IPV4 = '169.254.';
 const DUAL_STACK: TCPSocketOptions & ListenOptions = { ipv6Only: false };
 
 /**
- * The options with which a host listens at an address. As with the other servers of a node, `::` includes IPv4.
- * @param announce empty to announce the bound addresses
+ * Returns the options with which a host listens at an address. As with the other servers of a node, `::` includes IPv4.
+ * @param announce the addresses to announce, or none to announce the bound addresses
  */
 export function tcpOptions(listen: Address, announce: readonly Multiaddr[]) {
   let listener: Listener | null = null;
@@ -116,12 +123,13 @@ function listIpv4Addresses(port: number): Multiaddr[] {
     .map(({ address }) => multiaddrOf({ host: address, port }));
 }
 
-/** Carries the streams between two members over one connection. */
+/** Returns the multiplexer that carries the streams between two members over one connection. */
 export function muxer(limits: NetworkLimits): ReturnType<typeof yamux> {
   const library = yamux({
     maxInboundStreams: limits.streamsPerConnection,
     maxOutboundStreams: limits.streamsPerConnection,
-    // Limits streams that arrive before this side can accept them. With the default of 10, the connection is aborted.
+    // This option limits the streams that arrive before this side can accept them. Exceeding the default of 10 would
+    // abort the connection.
     maxEarlyStreams: limits.streamsPerConnection,
     streamOptions: {
       // A paused stream may still receive a full window. If that exceeded the read buffer, the stream would be reset.
@@ -136,8 +144,9 @@ export function muxer(limits: NetworkLimits): ReturnType<typeof yamux> {
 }
 
 /**
- * libp2p logs every frame, and its own formatter would run for each, so only errors are forwarded. They are normal
- * network events, such as a refused dial or a reset stream, and are logged at level `trace`.
+ * Returns a logger for libp2p that forwards only errors, because libp2p logs every frame and its own formatter would
+ * run for each. The errors are normal network events, such as a refused dial or a reset stream, and are logged at level
+ * `trace`.
  */
 function libp2pLogger(logger: Logger): ComponentLogger {
   return { forComponent: (component) => componentLogger(logger, component) };

@@ -5,9 +5,14 @@ const HEADER = { bytes: 12, stream: 4, length: 8 } as const;
 /** The first four bytes of a window update without flags, which neither opens nor closes its stream. */
 const PLAIN_WINDOW_UPDATE = 0x00_01_00_00;
 
-/** Every window has at least 256 KiB, so a sender whose bytes were all read can always send more. */
+/**
+ * The total of held updates at which they are sent. Every window has at least 256 KiB, so a sender whose bytes were all
+ * read can always send more.
+ */
 export const HELD_BYTES_MAX = 32 * 1024;
-/** Bounds what is remembered of streams that have closed. */
+/**
+ * The number of streams with held updates at which they are sent. This bounds the memory for streams that have closed.
+ */
 export const HELD_STREAMS_MAX = 64;
 
 /**

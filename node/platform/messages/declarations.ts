@@ -31,7 +31,7 @@ export interface Notification<Request> extends Message<Request> {
   readonly answer: 'none';
 }
 
-/** A request with one answer. */
+/** Declares a request with one answer. */
 export function defineCall<Request, Answer, Name extends string, Sent>(
   name: Name,
   request: z.ZodType<Request, Sent>,
@@ -40,7 +40,7 @@ export function defineCall<Request, Answer, Name extends string, Sent>(
   return { name, request, answer };
 }
 
-/** A request that opens a stream of bytes. */
+/** Declares a request that opens a stream of bytes. */
 export function defineStream<Request, Name extends string, Sent>(
   name: Name,
   request: z.ZodType<Request, Sent>,
@@ -48,7 +48,7 @@ export function defineStream<Request, Name extends string, Sent>(
   return { name, request, answer: 'stream' };
 }
 
-/** A request without an answer. Notifications are handled in the order in which they were sent. */
+/** Declares a request without an answer. Notifications are handled in the order in which they were sent. */
 export function defineNotification<Request>(name: string, request: z.ZodType<Request>): Notification<Request> {
   return { name, request, answer: 'none' };
 }
@@ -58,9 +58,9 @@ export type Received<List extends readonly Message[], Name, Part extends 'reques
   Extract<List[number], { name: Name } & Record<Part, z.ZodType>>[Part]
 >;
 
-/** Well above the length of any id or address. */
+/** The maximum length of a text field, which is well above that of any id or address. */
 export const TEXT_MAX = 256;
-/** Maximum number of addresses that a node announces. */
+/** The maximum number of addresses that a node announces. */
 const ADDRESSES_MAX = 64;
 
 // Fields that several messages share.

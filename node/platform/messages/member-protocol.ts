@@ -21,7 +21,11 @@ export class MemberProtocol<const List extends readonly Declaration[]> {
 
   readonly encode: (request: SentRequest<List[number]>) => Uint8Array = encodeVersioned;
 
-  /** @throws as `decodeVersioned`; Rejection `invalidRequest`, also for a request that a later version has added */
+  /**
+   * Decodes and validates a request.
+   * @throws the errors of `decodeVersioned`; Rejection `invalidRequest`, also for a request that a later version has
+   * added
+   */
   readonly decode = (body: Uint8Array): ReceivedRequest<List[number]> => {
     const value = decodeVersioned(body);
     const message = isObject(value) ? this.#messages.get(value['kind']) : undefined;
@@ -30,12 +34,15 @@ export class MemberProtocol<const List extends readonly Declaration[]> {
     return Object.assign(fields, { kind: message.name }) as ReceivedRequest<List[number]>;
   };
 
-  /** The kind is not sent. It selects the type of the answer. */
+  /** Encodes the answer to a request. The kind is not sent, and only selects the type of the answer. */
   encodeAnswer<Kind extends List[number]['name']>(_kind: Kind, answer: Received<List, Kind, 'answer'>): Uint8Array {
     return encodeVersioned(answer);
   }
 
-  /** @throws as `decodeVersioned`; Fault `peerUnreachable` */
+  /**
+   * Decodes and validates the answer to a request of this kind.
+   * @throws the errors of `decodeVersioned`; Fault `peerUnreachable`
+   */
   decodeAnswer<Kind extends List[number]['name']>(kind: Kind, body: Uint8Array): Received<List, Kind, 'answer'> {
     const schema = this.#messages.get(kind)?.answer;
     assert(typeof schema === 'object', 'only a call has an answer');
@@ -43,18 +50,18 @@ export class MemberProtocol<const List extends readonly Declaration[]> {
   }
 }
 
-/** A message that has no `kind`, such as a chunk of a stream. */
+/** Encodes and decodes a message that has no `kind`, such as a chunk of a stream. */
 export interface Codec<Value, Sent> {
   readonly encode: (value: Sent) => Uint8Array;
   readonly decode: (body: Uint8Array) => Value;
 }
 
-/** It throws as `MemberProtocol.decode`. */
+/** Returns the codec for a request. Its `decode` throws the same errors as `MemberProtocol.decode`. */
 export function requestCodec<Value, Sent>(schema: z.ZodType<Value, Sent>): Codec<Value, Sent> {
   return { encode: encodeVersioned, decode: (body) => validate(schema, decodeVersioned(body), malformedRequest) };
 }
 
-/** It throws as `MemberProtocol.decodeAnswer`. */
+/** Returns the codec for an answer. Its `decode` throws the same errors as `MemberProtocol.decodeAnswer`. */
 export function answerCodec<Value, Sent>(schema: z.ZodType<Value, Sent>): Codec<Value, Sent> {
   return { encode: encodeVersioned, decode: (body) => validate(schema, decodeVersioned(body), malformedAnswer) };
 }
@@ -73,7 +80,7 @@ function malformedAnswer(): Fault {
   return new Fault('peerUnreachable', 'the answer of a member is malformed');
 }
 
-/** A message between members, preceded by the version of its format. */
+/** Encodes a message between members, preceded by the version of its format. */
 export function encodeVersioned(message: unknown): Uint8Array {
   return pack([VERSION, message]);
 }

@@ -2,8 +2,8 @@ import type { Fault, FaultCode } from '../../../src/base/errors.ts';
 import { withRemedies } from '../../../src/base/limit-guide.ts';
 
 /**
- * Messages of these faults contain paths and internals of the machine. They are only logged, and the client receives
- * this text instead.
+ * The texts that clients receive instead of the messages of these faults. The messages contain paths and internals of
+ * the machine, so they are only logged.
  */
 const HIDDEN_DETAIL: Partial<Record<FaultCode, string>> = {
   diskFull: withRemedies('the disk of this node, or its space for blobs (--blob-space), is full', 'store'),
@@ -11,7 +11,7 @@ const HIDDEN_DETAIL: Partial<Record<FaultCode, string>> = {
   corrupt: 'this node found damaged data',
 };
 
-/** The text of a fault that clients may see, in any protocol. */
+/** Returns the text of a fault that clients may see, in any protocol. */
 export function publicDetail({ code, message }: Fault): string {
   return HIDDEN_DETAIL[code] ?? message;
 }

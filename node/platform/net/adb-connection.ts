@@ -2,10 +2,10 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { ByteReader } from '../streams/byte-reader.ts';
 
-/** The answer `FAIL` with its text, or a peer that does not keep to the protocol. */
+/** Reports the answer `FAIL` with its text, or a peer that does not keep to the protocol. */
 export class AdbFailure extends Error {}
 
-/** A text after its length in four hexadecimal digits. Each character stands for one byte. */
+/** Returns a text preceded by its length in four hexadecimal digits. Each character stands for one byte. */
 export function adbMessage(text: string): string {
   return text.length.toString(16).padStart(4, '0') + text;
 }
@@ -17,7 +17,7 @@ export class AdbConnection<Stream extends Duplex = Socket> {
 
   constructor(socket: Stream) {
     if (socket instanceof Socket) socket.setNoDelay();
-    // The next read or write reports an error.
+    // An error of the socket is reported by the next read or write.
     this.socket = socket.on('error', () => {});
     this.bytes = new ByteReader(socket.iterator({ destroyOnReturn: false }));
   }

@@ -12,7 +12,7 @@ const MAX_PORT = 65_535;
 const HOST_NAME =
   /^(?=.{1,253}$)[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?)*$/;
 
-/** `HOST:PORT` or `[IPV6]:PORT`. Null when it is neither. */
+/** Parses `HOST:PORT` or `[IPV6]:PORT`. Returns null for any other text. */
 export function parseAddress(text: string): Address | null {
   const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text);
   if (match === null) return null;
@@ -28,7 +28,7 @@ export function formatAddress({ host, port }: Address): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
-/** Without the brackets that an IPv6 address has in a URL. */
+/** Returns the host of a URL, without the brackets that an IPv6 address has there. */
 export function hostOf({ hostname }: URL): string {
   return hostname.startsWith('[') ? hostname.slice(1, -1) : hostname;
 }
@@ -37,18 +37,21 @@ export function sameAddress(a: Address, b: Address): boolean {
   return a.host === b.host && a.port === b.port;
 }
 
-/** Whether the host can only mean this machine. A name other than localhost may resolve to any address. */
+/** Returns whether the host can only mean this machine. A name other than localhost may resolve to any address. */
 export function isLoopback(host: string): boolean {
   if (isIP(host) === 4) return host.startsWith('127.');
   return host === '::1' || host.toLowerCase() === 'localhost';
 }
 
-/** A text of digits and dots must be a valid IPv4 address. */
+/** Returns whether a text is a host name or an IPv4 address. A text of digits and dots must be a valid address. */
 function isHost(text: string): boolean {
   return /^[\d.]+$/.test(text) ? isIP(text) === 4 : HOST_NAME.test(text);
 }
 
-/** Whether all addresses of a host are loopback addresses. @throws a system error */
+/**
+ * Returns whether all addresses of a host are loopback addresses.
+ * @throws a system error
+ */
 export async function isOnLoopback(host: string): Promise<boolean> {
   if (isIP(host) !== 0) return isLoopbackAddress(host);
   const found = await lookup(host, { all: true });
@@ -61,13 +64,16 @@ export function isLoopbackAddress(address: string): boolean {
 
 const IPV4_IN_IPV6 = '::ffff:';
 
-/** The address of the other end of a socket; null when it is closed already. */
+/**
+ * Returns the remote address of a socket, with an IPv4 address that is mapped into IPv6 in its plain form. Returns null
+ * if the socket has no address because it is closed.
+ */
 export function plainAddress(address: string | undefined): string | null {
   if (address === undefined) return null;
   return address.startsWith(IPV4_IN_IPV6) ? address.slice(IPV4_IN_IPV6.length) : address;
 }
 
-/** The addresses of this machine, including those of loopback. Empty if they are unknown. */
+/** Returns the addresses of this machine, including those of loopback, or none if they are unknown. */
 export function interfaceAddresses(): readonly NetworkInterfaceInfo[] {
   try {
     return Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);

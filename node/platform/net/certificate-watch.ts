@@ -2,9 +2,9 @@ import type { Logger } from 'pino';
 import { expiryOf, readTlsFiles, type TlsConfig, validityOf } from './tls-config.ts';
 
 /**
- * Called after each review.
- * @param problem what the operator must know about the certificate; null if all is well
- * @param expiresAt of the certificate in use, in milliseconds since the epoch
+ * Called after each review of the certificate.
+ * @param problem what the operator must know about the certificate, or null if all is well
+ * @param expiresAt when the certificate in use expires, in milliseconds since the epoch
  */
 export type ReportCertificate = (problem: string | null, expiresAt: number) => void;
 
@@ -44,7 +44,10 @@ export class CertificateWatch {
     this.#timer = null;
   }
 
-  /** Never rejects. A certificate that clients refuse never replaces one that they accept. */
+  /**
+   * Reads the files again and reports the outcome. It never rejects. A certificate that clients refuse never replaces
+   * one that they accept.
+   */
   async review(): Promise<void> {
     const reading = await readTlsFiles(this.#used);
     // The two files are not replaced in the same instant, so only a problem that lasts until the next review counts.
@@ -54,7 +57,7 @@ export class CertificateWatch {
     else if (isLasting) this.#report(reading.reason);
   }
 
-  /** @returns why the files are not used; null if they are */
+  /** Switches to the certificate that was found. Returns why it is not used, or null if it is. */
   #renew(found: TlsConfig): string | null {
     const { logger, onRenewed, now } = this.#dependencies;
     const { certificateFile, certificate, key } = this.#used;

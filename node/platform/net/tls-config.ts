@@ -18,7 +18,7 @@ export interface TlsConfig extends TlsFiles {
 
 export type TlsReading =
   | { readonly kind: 'usable'; readonly tls: TlsConfig }
-  /** `file`: the one at fault, or the key when the two do not belong together. */
+  /** `file` is the one at fault, or the key when the two do not belong together. */
   | { readonly kind: 'unusable'; readonly file: keyof TlsFiles; readonly reason: string };
 
 /** Reads both files and checks that a server can use them. */
@@ -41,7 +41,7 @@ export async function readTlsFiles({ certificateFile, keyFile }: TlsFiles): Prom
   return { kind: 'usable', tls: { certificateFile, keyFile, ...pair } };
 }
 
-/** PEM is ASCII, but tools put comments of any encoding around it. */
+/** Decodes a PEM file. PEM itself is ASCII, but tools put comments of any encoding around it. */
 function decodePem(bytes: Buffer, path: string): string {
   try {
     return decodeText(bytes, `${path}, which must be in PEM,`);
@@ -52,7 +52,10 @@ function decodePem(bytes: Buffer, path: string): string {
   }
 }
 
-/** A secure context accepts empty texts, and only it checks the further certificates of the chain. */
+/**
+ * Throws unless the key belongs to the certificate and the chain is well-formed. Both checks are needed: a secure
+ * context accepts empty texts, but only it checks the further certificates of the chain.
+ */
 function expectPair({ certificate, key }: Pick<TlsConfig, 'certificate' | 'key'>): void {
   if (!new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key))) {
     throw new Error('the key belongs to another certificate');
@@ -64,20 +67,20 @@ const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 /** Extended key usages of RFC 5280, 4.2.1.12: id-kp-serverAuth and anyExtendedKeyUsage. */
 const FOR_SERVERS = new Set(['1.3.6.1.5.5.7.3.1', '2.5.29.37.0']);
 /**
- * A certificate expires soon in the last fifth of its life, but no earlier than two weeks before. Tools usually renew it
- * when a third is left.
+ * A certificate expires soon in the last fifth of its life, but no earlier than two weeks before. Tools usually renew
+ * it when a third is left.
  */
 const SOON = { share: 1 / 5, mostMs: 14 * 24 * 60 * 60 * 1000 };
 
-/** The reason continues "the certificate …". */
+/** Whether clients accept a certificate. `reason` completes a sentence that begins with "the certificate". */
 export type Validity =
   | { readonly kind: 'valid' }
   | { readonly kind: 'expiresSoon' | 'refused'; readonly reason: string };
 
 /**
- * Whether clients accept a certificate at this time, as far as that depends neither on whom they trust nor on the name
- * that they use.
- * @param chain in PEM, as `readTlsFiles` has accepted it
+ * Returns whether clients accept a certificate at this time, as far as that depends neither on whom they trust nor on
+ * the name that they use.
+ * @param chain the certificates in PEM, as `readTlsFiles` has accepted them
  */
 export function validityOf(chain: string, now: number): Validity {
   const own = new X509Certificate(chain);
@@ -87,12 +90,14 @@ export function validityOf(chain: string, now: number): Validity {
   }
   const all = [
     periodOf(own, now, ''),
-    ...intermediatesOf(chain).map((one) => periodOf(one, now, 'has an intermediate certificate that ')),
+    ...intermediatesOf(chain).map((intermediate) =>
+      periodOf(intermediate, now, 'has an intermediate certificate that '),
+    ),
   ];
   return all.find(({ kind }) => kind === 'refused') ?? all.find(({ kind }) => kind !== 'valid') ?? { kind: 'valid' };
 }
 
-/** The earliest time at which a certificate of the chain expires, in milliseconds since the epoch. */
+/** Returns the earliest time at which a certificate of the chain expires, in milliseconds since the epoch. */
 export function expiryOf(chain: string): number {
   const all = [new X509Certificate(chain), ...intermediatesOf(chain)];
   return Math.min(...all.map(({ validToDate }) => validToDate.getTime()));
@@ -100,7 +105,7 @@ export function expiryOf(chain: string): number {
 
 function intermediatesOf(chain: string): readonly X509Certificate[] {
   const further = (chain.match(PEM) ?? []).slice(1).map((pem) => new X509Certificate(pem));
-  // Clients use their own copy of a root.
+  // A root in the chain is ignored, because clients use their own copy of it.
   return further.filter(({ subject, issuer }) => subject !== issuer);
 }
 

@@ -28,7 +28,7 @@ export type Form = Readonly<Record<string, string>>;
 /** What the user has to open in a browser. */
 export interface Prompt {
   readonly url: string;
-  /** What to enter there. Absent: the browser has to be on this machine. */
+  /** The code to enter there. If it is absent, the browser has to be on this machine. */
   readonly code?: string;
   readonly expiresAt: string;
 }
@@ -48,7 +48,10 @@ export class OAuthClient {
     this.metadata = discovered;
   }
 
-  /** OpenID Connect Discovery. @throws ProviderRefusal; Fault `providerUnreachable` */
+  /**
+   * Creates a client from the provider's metadata (OpenID Connect Discovery).
+   * @throws ProviderRefusal; Fault `providerUnreachable`
+   */
   static async discover(provider: LoginProvider, via?: SendToProvider): Promise<OAuthClient> {
     const { name, issuer } = provider;
     const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
@@ -59,12 +62,12 @@ export class OAuthClient {
     throw loginFailed(name, `it reports the issuer ${found.issuer}, and the cluster has ${issuer}: it needs ${advice}`);
   }
 
-  /** Without `openid`, providers return no identity token. */
+  /** The scopes to request. They always include `openid`, without which providers return no identity token. */
   get scope(): string {
     return [...new Set(['openid', ...(this.provider.scope.match(/\S+/g) ?? [])])].join(' ');
   }
 
-  /** Null if the provider has no device flow. */
+  /** The URL at which the device flow begins, or null if the provider has none. */
   get deviceEndpoint(): string | null {
     const { device_authorization_endpoint: named, grant_types_supported: grants, token_endpoint: base } = this.metadata;
     // GitLab lists the grant under this short name, and omits its endpoint.
@@ -72,7 +75,10 @@ export class OAuthClient {
     return named ?? (isGitLab ? new URL('authorize_device', base).href : null);
   }
 
-  /** Sends a form with the credentials of the client. @throws ProviderRefusal; Fault `providerUnreachable` */
+  /**
+   * Sends a form with the credentials of the client.
+   * @throws ProviderRefusal; Fault `providerUnreachable`
+   */
   post<Body>(url: string, fields: Form, expected: z.ZodType<Body>): Promise<Body> {
     const { name: provider, clientId, clientSecret } = this.provider;
     const request = { provider, url, form: { ...fields, client_id: clientId }, expected, via: this.#via };
@@ -90,7 +96,10 @@ export class OAuthClient {
     return this.post(this.metadata.token_endpoint, grant, tokens);
   }
 
-  /** OpenID Connect does not cover the device flow, so some providers add the identity token only to a refresh. */
+  /**
+   * Returns the identity token of a grant, refreshing the tokens once if it has none. OpenID Connect does not cover the
+   * device flow, so some providers add the identity token only to a refresh.
+   */
   async identityTokenOf(granted: z.output<typeof tokens>): Promise<string> {
     const { id_token: given, refresh_token: refresh } = granted;
     if (given !== undefined) return given;
@@ -106,7 +115,9 @@ export function randomText(): string {
   return randomBytes(RANDOM_BYTES).toString('base64url');
 }
 
-/** PKCE (RFC 7636): the fields for the start of a login, and those for the request for its tokens. */
+/**
+ * Creates a key for PKCE (RFC 7636), and returns the fields for the start of a login and those for its token request.
+ */
 export function createProofKey(): { readonly challenge: Form; readonly verifier: Form } {
   const key = randomText();
   const hash = createHash('sha256').update(key).digest('base64url');
@@ -117,7 +128,7 @@ export function createProofKey(): { readonly challenge: Form; readonly verifier:
 
 const pushedRequest = z.object({ request_uri: z.string() });
 
-/** What is kept while the browser is at the provider. */
+/** The values that are kept while the browser is at the provider. */
 export interface PendingLogin {
   readonly redirectUri: string;
   readonly state: string;
@@ -125,7 +136,10 @@ export interface PendingLogin {
   readonly verifier: Form;
 }
 
-/** @returns `request`: the fields for the authorization endpoint */
+/**
+ * Begins a login. Returns the fields for the authorization endpoint as `request`, and what `redeemCode` needs as
+ * `pending`.
+ */
 export function beginCodeFlow(
   { scope }: OAuthClient,
   { redirectUri, state }: Pick<PendingLogin, 'redirectUri' | 'state'>,
@@ -145,14 +159,15 @@ export function authorizationUrl({ provider }: OAuthClient, endpoint: string, fi
   return url.href;
 }
 
-/** Sends the request ahead of the browser (RFC 9126). @returns the fields that replace it */
+/** Sends the request to the provider ahead of the browser (RFC 9126), and returns the fields that replace it. */
 export function pushRequest(client: OAuthClient, pushTo: string, request: Form): Promise<Form> {
   return client.post(pushTo, request, pushedRequest);
 }
 
 /**
- * @param fields of the provider's redirect, whose `state` the caller has compared
- * @returns the identity token. @throws Rejection `forbidden`; Fault `providerUnreachable`
+ * Exchanges the code of a login for its identity token.
+ * @param fields the fields of the provider's redirect, whose `state` the caller has compared
+ * @throws Rejection `forbidden`; Fault `providerUnreachable`
  */
 export async function redeemCode(client: OAuthClient, pending: PendingLogin, fields: Form): Promise<string> {
   const { redirectUri, nonce, verifier } = pending;
@@ -174,10 +189,12 @@ function readCode({ provider: { name, issuer } }: OAuthClient, fields: Form): st
   return code;
 }
 
+/** Returns the nonce of an identity token, or null if the token is malformed or encrypted. */
 function readNonce(identityToken: string): unknown {
   try {
     return decodeJwt(identityToken)['nonce'];
   } catch {
+    // The caller refuses a token whose nonce cannot be read, like one with a wrong nonce.
     return null;
   }
 }

@@ -4,7 +4,10 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { failureOf } from '../../../src/client/http/network-failure.ts';
 import { readAtMost } from '../streams/byte-reader.ts';
 
-/** Entra's descriptions have several sentences, and end with the ids that its support asks for. */
+/**
+ * The maximum length of a reason. Entra's descriptions have several sentences, and end with the ids that its support
+ * asks for.
+ */
 const REASON_LENGTH = 1000;
 /** The errors of RFC 6749 that say nothing about the request. */
 const OUTAGES: ReadonlySet<string> = new Set(['server_error', 'temporarily_unavailable']);
@@ -46,7 +49,7 @@ export function loginTimedOut(provider: string): Rejection {
   return new Rejection('forbidden', `the login at ${provider} was not confirmed in time: run quorate login again`);
 }
 
-/** The error that the fields of a response or redirect describe; null if they have none. */
+/** Returns the error that the fields of a response or redirect describe, or null if they describe none. */
 export function errorIn(provider: string, fields: unknown): ProviderRefusal | Fault | null {
   const {
     error_code: quota,
@@ -61,7 +64,9 @@ export function errorIn(provider: string, fields: unknown): ProviderRefusal | Fa
   return new ProviderRefusal(error, `the login at ${provider} was refused: ${reason}`);
 }
 
-/** Sends a GET, or with a body a POST, and follows no redirects: they would take codes and secrets to another address. */
+/**
+ * Sends a GET, or with a body a POST, and follows no redirects: they would take codes and secrets to another address.
+ */
 export type SendToProvider = (
   url: string,
   request: { readonly headers: Readonly<Record<string, string>>; readonly body?: string; readonly signal: AbortSignal },
@@ -75,16 +80,16 @@ interface ProviderRequest<Body> {
   readonly provider: string;
   readonly url: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Sent with POST. Absent: the method is GET. */
+  /** The form that is sent with POST. Without a form, the method is GET. */
   readonly form?: Readonly<Record<string, string>>;
   readonly expected: z.ZodType<Body>;
-  /** Default: `fetch`. */
+  /** The function that sends the request. Default: `fetch`. */
   readonly via?: SendToProvider | undefined;
 }
 
 /**
- * The body says whether a request was refused, because statuses differ: a login that is still pending has 400 in the
- * standard, 401 at Dex and 428 at Google.
+ * Sends a request to a provider, and returns its validated response. The body decides whether the request was refused,
+ * because statuses differ: a login that is still pending has 400 in the standard, 401 at Dex and 428 at Google.
  * @throws ProviderRefusal; Fault `providerUnreachable`
  */
 export async function requestProvider<Body>(request: ProviderRequest<Body>): Promise<Body> {
@@ -125,6 +130,7 @@ async function send(request: ProviderRequest<unknown>): Promise<{ status: number
     // The content type is ignored: older versions of Dex send JSON as text/plain.
     return { status: response.status, body: JSON.parse(bytes.toString('utf8')) };
   } catch {
+    // The caller reports a body that is not JSON, by its status or as a response of the wrong form.
     return { status: response.status, body: null };
   }
 }

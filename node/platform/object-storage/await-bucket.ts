@@ -11,12 +11,18 @@ export interface BucketWait {
   readonly onWait?: (fault: Fault) => void;
 }
 
-/** Whether content cannot be read, or finds no room, until the bucket works again. Such content is not lost. */
+/**
+ * Returns whether an error means that content cannot be read, or finds no room, until the bucket works again. Such
+ * content is not lost.
+ */
 export function isBucketFault(error: unknown): error is Fault & { readonly code: 'bucketUnavailable' } {
   return error instanceof Fault && error.code === 'bucketUnavailable';
 }
 
-/** For operators: puts the error of the service, which `bucketUnavailable` has as its cause, into the message. */
+/**
+ * Returns the error as operators should see it: the service's own error, which `bucketUnavailable` has as its cause, is
+ * added to the message.
+ */
 export function withServiceError(error: unknown): unknown {
   if (!isBucketFault(error) || error.cause === undefined) return error;
   return new Fault(error.code, `${error.message}: ${errorMessage(error.cause)}`);
@@ -24,7 +30,7 @@ export function withServiceError(error: unknown): unknown {
 
 /**
  * Repeats a step while the bucket fails, for up to `bucketWaitMs`. The step must be safe to repeat.
- * @throws as `retry`
+ * @throws the errors of `retry`
  */
 export function awaitBucket<Result>(step: () => Promise<Result>, { signal, onWait }: BucketWait): Promise<Result> {
   let giveUpAt: number | undefined;
@@ -37,7 +43,9 @@ export function awaitBucket<Result>(step: () => Promise<Result>, { signal, onWai
   return retry(step, { delayMs, signal });
 }
 
-/** For `catch`, where the caller can do without the content. */
+/**
+ * Turns a failure of the bucket into null, and rethrows other errors. Pass it to `catch` where the content is optional.
+ */
 export function nullIfBucketFails(error: unknown): null {
   if (isBucketFault(error)) return null;
   throw error;

@@ -11,12 +11,18 @@ import { HttpClient } from '../http/http-client.ts';
 import type { S3Credentials, S3Settings } from './s3-settings.ts';
 
 const STALL_MS = 60_000;
-/** A service that has never answered probably has another address, which should be reported soon. */
+/**
+ * The number of retries for a service that has never answered. Its address is probably wrong, which should be reported
+ * soon.
+ */
 const FIRST_RETRIES = 3;
 const DOCUMENT_BYTES = 16 * 1024 * 1024;
-/** The signer derives a key for each secret and day, which is most of the work of a signature. */
+/**
+ * The maximum number of cached signing keys. The signer derives one for each secret and day, which is most of the work
+ * of a signature.
+ */
 const SIGNING_KEYS_MAX = 8;
-/** S3 reports these with the status 400, 409 or 200. */
+/** The codes of temporary errors that S3 reports with the status 400, 409 or 200. */
 const TEMPORARY = /^(RequestTimeout|ConditionalRequestConflict|OperationAborted|InternalError|SlowDown|BadDigest)$/;
 
 type Bucket = Pick<S3Address, 'bucket' | 'addressing'>;
@@ -25,12 +31,12 @@ export interface S3Retries extends BackoffLimits {
   readonly count: number;
 }
 
-/** For about a minute. */
+/** The default retries, which last for about a minute. */
 export const S3_RETRIES: S3Retries = { count: 8, minMs: 250, maxMs: 30_000 };
 
 export interface S3Request {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
-  /** Empty for the bucket itself. */
+  /** The key of an object, or an empty string for the bucket itself. */
   readonly key: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
@@ -41,7 +47,7 @@ export interface S3Request {
 /** A refusal that repeating the request does not change. */
 export class S3Refusal extends Rejection {
   readonly status: number;
-  /** For example `NoSuchKey`. */
+  /** The error code of S3, such as `NoSuchKey`. */
   readonly reason: string;
 
   constructor(status: number, reason: string, message: string) {
@@ -51,7 +57,7 @@ export class S3Refusal extends Rejection {
   }
 }
 
-/** Signed requests to one bucket, which are repeated after failures that may pass. */
+/** Sends signed requests to one bucket, and repeats them after temporary failures. */
 export class S3Api {
   readonly #settings: S3Settings;
   readonly #http: HttpClient;
@@ -69,12 +75,18 @@ export class S3Api {
     this.#retries = retries;
   }
 
-  /** The caller must read or discard the answer. @throws S3Refusal, Fault `peerUnreachable` */
+  /**
+   * Sends a request, and returns its successful answer, which the caller must read or discard.
+   * @throws S3Refusal, Fault `peerUnreachable`
+   */
   send(request: S3Request): Promise<HttpAnswer> {
     return this.#repeat(request.signal, () => this.#sendOnce(request));
   }
 
-  /** Returns the root element of the answer, which must be complete and have this name. @throws as `send` */
+  /**
+   * Sends a request, and returns the root element of its answer, which must be complete and have this name.
+   * @throws the errors of `send`
+   */
   document(name: string, request: S3Request): Promise<XmlElement> {
     return this.#repeat(request.signal, async () => {
       const answer = await this.#sendOnce(request);
@@ -86,9 +98,9 @@ export class S3Api {
   }
 
   /**
-   * The URL of a GET whose signature is in its query. It has the id of the key and any session token, but not the secret,
-   * and expires earlier if the credentials do.
-   * @param headers are signed too, so a request must have them
+   * Returns the URL of a GET whose signature is in its query. The URL contains the id of the key and any session token,
+   * but not the secret. It expires before `lifetimeMs` if the credentials do.
+   * @param headers further headers to sign, which a request must then have
    * @throws Rejection `unauthenticated`
    */
   async presign(key: string, lifetimeMs: number, headers: Readonly<Record<string, string>> = {}): Promise<string> {
@@ -107,14 +119,17 @@ export class S3Api {
     return url.href;
   }
 
-  /** Sends one GET to the result of `presign`, and discards the body. @throws Fault `peerUnreachable` */
+  /**
+   * Sends one GET to a result of `presign`, discards the body, and returns the status.
+   * @throws Fault `peerUnreachable`
+   */
   async statusAt(address: string, headers: Readonly<Record<string, string>>, signal: AbortSignal): Promise<number> {
     const answer = await this.#http.send(new URL(address), { headers, signal });
     answer.discard();
     return answer.status;
   }
 
-  /** How long to wait before another attempt; null: there is none. */
+  /** Returns how long to wait before another attempt, or null to give up. */
   delayMs(error: unknown, retries: number): number | null {
     if (!(error instanceof Fault) || retries >= this.#retries.count) return null;
     if (!this.#hasAnswered && retries >= FIRST_RETRIES) return null;
@@ -124,7 +139,10 @@ export class S3Api {
   #repeat<Result>(signal: AbortSignal, step: () => Promise<Result>): Promise<Result> {
     return retry(step, {
       signal,
-      delayMs: (error, retries) => (signal.throwIfAborted(), this.delayMs(error, retries)),
+      delayMs: (error, retries) => {
+        signal.throwIfAborted();
+        return this.delayMs(error, retries);
+      },
     });
   }
 
@@ -165,7 +183,7 @@ export class S3Api {
     const region = answer.headers['x-amz-bucket-region'] ?? this.#settings.region;
     const isElsewhere = region !== this.#settings.region && answer.status <= 400;
     const said = isElsewhere ? `the bucket is in another region: set AWS_REGION=${region}` : textAt(root, 'Message');
-    // Messages may quote the request.
+    // The service's message may quote the request, so the credentials are masked.
     const detail = [reason, said ?? '']
       .filter(Boolean)
       .join(': ')
@@ -178,7 +196,10 @@ export class S3Api {
   }
 }
 
-/** Without a slash at its end. @throws Rejection `invalidRequest` */
+/**
+ * Returns the URL of a bucket, without a slash at its end.
+ * @throws Rejection `invalidRequest`
+ */
 export function bucketUrl(
   { endpoint, region }: Pick<S3Settings, 'endpoint' | 'region'>,
   { bucket, addressing }: Bucket,

@@ -12,17 +12,20 @@ export interface S3Credentials {
 }
 
 export interface S3Settings {
-  /** Null: AWS. */
+  /** The URL of the service, or null for AWS. */
   readonly endpoint: string | null;
   readonly region: string;
   readonly ca: string | undefined;
-  /** For the proxy variables. */
+  /** The environment with the proxy variables. */
   readonly env: NodeJS.ProcessEnv;
   /** @throws Rejection `unauthenticated` */
   readonly findCredentials: () => Promise<S3Credentials>;
 }
 
-/** Reads the variables that AWS's own tools use. @throws Rejection `invalidRequest` */
+/**
+ * Reads the variables that AWS's own tools use.
+ * @throws Rejection `invalidRequest`
+ */
 export async function readS3Settings(env: NodeJS.ProcessEnv): Promise<S3Settings> {
   const { endpoint, region = 'us-east-1' } = s3PlaceIn(env);
   const given = s3CredentialsIn(env);
@@ -36,6 +39,7 @@ export async function readS3Settings(env: NodeJS.ProcessEnv): Promise<S3Settings
   };
 }
 
+/** Returns the endpoint and the region, as far as the environment names them. */
 export function s3PlaceIn(env: NodeJS.ProcessEnv): { readonly endpoint?: string; readonly region?: string } {
   const endpoint = env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'];
   const region = env['AWS_REGION'] || env['AWS_DEFAULT_REGION'];
@@ -46,7 +50,7 @@ export function s3CredentialsIn(env: NodeJS.ProcessEnv): S3Credentials | null {
   if (!env['AWS_ACCESS_KEY_ID'] && !env['AWS_SECRET_ACCESS_KEY']) return null;
   const read = (name: string): string => {
     const value = env[name]?.trim() ?? '';
-    // The error for an invalid header would contain the value.
+    // The value is checked here, because the error for an invalid header would contain it.
     if (/^[!-~]+$/.test(value)) return value;
     throw new Rejection('invalidRequest', value === '' ? `${name} is not set` : `${name} must be one word of ASCII`);
   };
@@ -57,7 +61,11 @@ export function s3CredentialsIn(env: NodeJS.ProcessEnv): S3Credentials | null {
   };
 }
 
-/** The credentials of a member are sent only to the endpoint that the member itself names. */
+/**
+ * Returns the environment in which a target is opened: the member's own, or one in which stored credentials replace its
+ * AWS settings. The two are never mixed, so that a member's credentials go only to the endpoint that the member itself
+ * names.
+ */
 export function environmentFor(credentials: StoredCredentials | undefined, own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   if (credentials === undefined) return { ...own };
   const kept = Object.entries(own).filter(([name]) => !name.startsWith('AWS_') || name === 'AWS_CA_BUNDLE');
@@ -78,7 +86,10 @@ async function readBundle(path: string): Promise<string> {
   }
 }
 
-/** Profiles, web identities and the roles of machines. The provider renews credentials before they expire. */
+/**
+ * Returns a function that finds credentials in profiles, web identities and the roles of machines. The provider renews
+ * them before they expire.
+ */
 function credentialsOfMachine(region: string): () => Promise<S3Credentials> {
   let provider: (() => Promise<S3Credentials>) | undefined;
   const none = (reason: string): never => {

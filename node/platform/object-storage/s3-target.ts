@@ -8,13 +8,13 @@ import { ByteReader } from '../streams/byte-reader.ts';
 import { type S3Api, S3Refusal, type S3Request } from './s3-api.ts';
 import { type ByteRange, checkKey, rangeHeader, type StoredObject, type Target } from './target.ts';
 
-/** Each part is kept in memory, so that it can be sent again. */
+/** The size of one part of a multipart upload. Each part is kept in memory, so that it can be sent again. */
 export const PART_BYTES = 32 * 1024 * 1024;
-/** The limit of S3. */
+/** The maximum number of parts that S3 allows in one upload. */
 const PARTS_MAX = 10_000;
 const ABORT_UPLOAD_MS = 5000;
 const TEST_ADDRESS_MS = 60_000;
-/** Identifies the upload in parts that has created an object. */
+/** The header that identifies the multipart upload that has created an object. */
 const UPLOAD_HEADER = 'x-amz-meta-upload';
 
 export interface S3TargetOptions extends S3Address {
@@ -59,7 +59,7 @@ export class S3Target implements Target {
       if (error instanceof S3Refusal && error.status === 412) return false;
       if (!(error instanceof S3Refusal && error.status === 501)) throw error;
     }
-    // This service has no conditional writes.
+    // The service has no conditional writes (status 501), so the object is looked up first.
     const found = await this.#open(key, { offset: 0, length: Infinity }, undefined);
     if (found === 'absent') await this.put(key, body);
     else if (found !== 'empty') found.discard();
@@ -74,14 +74,17 @@ export class S3Target implements Target {
     return first === 'absent' ? null : this.#read(key, range, first);
   }
 
-  /** The service decrypts objects by itself, so a reader needs no header for encryption. */
+  /**
+   * Returns a presigned URL. A reader needs no header for encryption, because the service decrypts objects by itself.
+   */
   async signedAddress(key: string, lifetimeMs: number, range?: ByteRange): Promise<string> {
     return await this.#api.presign(this.#object(key).key, lifetimeMs, range && rangeHeader(range));
   }
 
   /**
-   * By the rules of HTTP, an `If-Range` that does not match selects the whole object. AWS refuses that header unless it is
-   * signed, and some services ignore it, but none has to do either.
+   * Tests the service with requests that try to exceed a signed range. They include `If-Range`: by the rules of HTTP,
+   * one that does not match selects the whole object. AWS refuses that header unless it is signed, and some services
+   * ignore it, but no service has to do either.
    */
   async enforcesRanges(key: string): Promise<boolean> {
     const range = { offset: 0, length: 1 };
@@ -159,8 +162,8 @@ export class S3Target implements Target {
         if (!isGone || (await this.#markOf(key)) !== mark) throw error;
       });
     } catch (error) {
-      // If this fails too, `removeUnfinished` finds the parts.
       const signal = AbortSignal.timeout(ABORT_UPLOAD_MS);
+      // If aborting the upload fails too, `removeUnfinished` finds its parts.
       await this.#change({ ...object, method: 'DELETE', query: { uploadId }, signal }).catch(() => {});
       throw error;
     }
@@ -173,7 +176,10 @@ export class S3Target implements Target {
     return found.headers[UPLOAD_HEADER];
   }
 
-  /** @param etag of the object of which the caller has read the beginning */
+  /**
+   * Requests a range of an object. Returns `empty` if the object has no bytes in that range.
+   * @param etag the ETag that the object must still have, if the caller has read its beginning
+   */
   async #open(
     key: string,
     { offset, length }: ByteRange,
@@ -199,7 +205,7 @@ export class S3Target implements Target {
     }
   }
 
-  /** Continues where a connection has broken. */
+  /** Yields the bytes of a range. If the connection breaks, a new request continues at the same byte. */
   async *#read(
     key: string,
     { offset, length }: ByteRange,
@@ -211,7 +217,10 @@ export class S3Target implements Target {
     for (let answer = first; answer !== 'empty';) {
       try {
         for await (const chunk of answer.body(Infinity)) {
-          if (chunk.length > length - done) return void (yield chunk.subarray(0, length - done));
+          if (chunk.length > length - done) {
+            yield chunk.subarray(0, length - done);
+            return;
+          }
           done += chunk.length;
           retries = 0;
           yield chunk;
@@ -229,7 +238,10 @@ export class S3Target implements Target {
     }
   }
 
-  /** A list that ends early would make objects look unused, so each page must say whether it is the last. */
+  /**
+   * Yields the items of all pages of a list. Each page must say whether it is the last, because a list that ends early
+   * would make objects look unused.
+   */
   async *#pages({ root, item, query, next }: Listing): AsyncGenerator<XmlElement, void> {
     for (let from = {}; ;) {
       const request = { method: 'GET', key: '', query: { ...query, ...from }, signal: this.#options.signal } as const;
@@ -237,8 +249,8 @@ export class S3Target implements Target {
       yield* page.children.filter(({ name }) => name === item);
       if (this.#field(page, 'IsTruncated') === 'false') return;
       const after = Object.fromEntries(Object.entries(next).map(([name, field]) => [name, textAt(page, field) ?? '']));
-      if (Object.values(after).join('') === Object.values(from).join('') || Object.values(after).join('') === '')
-        throw this.#malformed('next page');
+      const cursor = Object.values(after).join('');
+      if (cursor === '' || cursor === Object.values(from).join('')) throw this.#malformed('next page');
       from = after;
     }
   }
@@ -251,7 +263,10 @@ export class S3Target implements Target {
     return { key: this.#options.prefix + checkKey(key), signal: this.#options.signal };
   }
 
-  /** S3 refuses the headers for encryption in other requests, including those for parts. */
+  /**
+   * Returns the fields of a request that creates an object, with the headers for encryption. S3 refuses those in other
+   * requests, including the ones for parts.
+   */
   #newObject(key: string, others: S3Request['headers'] = {}): Pick<S3Request, 'key' | 'signal' | 'headers'> {
     const { sse, 'sse-kms-key-id': keyId } = this.#options;
     const headers = {
@@ -277,11 +292,11 @@ interface Listing {
   readonly root: string;
   readonly item: string;
   readonly query: Readonly<Record<string, string>>;
-  /** The parameters for the next page, with the elements that have their values. */
+  /** The query parameters for the next page, each with the name of the element that has its value. */
   readonly next: Readonly<Record<string, string>>;
 }
 
-/** It is shorter only at the end of the stream. */
+/** Reads one part. The result is shorter than `partBytes` only at the end of the stream. */
 async function readPart(reader: ByteReader, partBytes: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   for (let size = 0; size < partBytes;) {

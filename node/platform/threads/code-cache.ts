@@ -8,8 +8,8 @@ const MODE = { writable: 0o022, sticky: 0o1000 };
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Lets Node keep the compiled code of the modules that are loaded from now on. Without this, `quorate run -- true` takes
- * about a sixth longer.
+ * Lets Node keep the compiled code of the modules that are loaded from now on. Without this, `quorate run -- true`
+ * takes about a sixth longer.
  */
 export function enableCodeCache(programFolder: string, env: Environment): void {
   const folder = codeCacheFolder(programFolder, env, canWrite);
@@ -17,8 +17,9 @@ export function enableCodeCache(programFolder: string, env: Environment): void {
 }
 
 /**
- * Anyone who can write there can run code as this user. So it is beside the program, or among the user's own files if the
- * program belongs to someone else. @returns null if there is no such place
+ * Returns the folder for cached code, or null if there is no safe one. Anyone who can write there can run code as this
+ * user. The folder is therefore beside the program, or among the user's own files if the program belongs to someone
+ * else.
  */
 export function codeCacheFolder(
   programFolder: string,
@@ -39,6 +40,7 @@ export function codeCacheFolder(
     const real = realpathSync.native(own);
     return isProtected(dirname(real)) ? real : null;
   } catch {
+    // The cache is optional, so the program starts without it if the folder cannot be created or examined.
     return null;
   }
 }
@@ -48,7 +50,7 @@ function isOwn(path: string): boolean {
   return uid === process.getuid?.() && (mode & MODE.writable) === 0;
 }
 
-/** Whether only this user and root can replace what this user has in the folder, or any folder above it. */
+/** Returns whether only this user and root can replace what this user has in the folder, or in any folder above it. */
 function isProtected(folder: string): boolean {
   const { uid, mode } = lstatSync(folder);
   if (uid !== 0 && uid !== process.getuid?.()) return false;
@@ -65,6 +67,7 @@ function canWrite(folder: string): boolean {
     accessSync(nearestExisting(folder), constants.W_OK);
     return true;
   } catch {
+    // `accessSync` reports a folder that is not writable by throwing.
     return false;
   }
 }

@@ -4,48 +4,56 @@ import { loadNativeMemory, type NativeMemory } from './native-memory.ts';
 
 const CHECK_MS = 4_000;
 /**
- * The idle intervals that only count as a gap in the work. After a collection that shrinks the heap, V8 compiles hot
- * code again, and the next thousands of submissions take about a fifth longer.
+ * The number of idle intervals that count only as a gap in the work, during which nothing is collected. After a
+ * collection that shrinks the heap, V8 compiles hot code again, and the next thousands of submissions take about a
+ * fifth longer.
  */
 const GAP_CHECKS = { afterStart: 1, afterWork: 6 } as const;
 /** A thread is idle while it uses less than this share of a processor. */
 const IDLE_SHARE = 0.05;
-/** Work that uses less than this share of a processor leaves time to free buffers. Heavier work soon fills them anyway. */
+/**
+ * Work that uses less than this share of a processor leaves time to free buffers. Heavier work soon fills them anyway.
+ */
 const LIGHT_SHARE = 0.5;
 /** During light work, buffers are freed after this many intervals. */
 const LIGHT_WORK_CHECKS = 15;
-/** Less growth than the larger of these is not worth a collection, unless it is half of a small heap. */
+/**
+ * A collection needs the heap to have grown by both of these. For a small heap, half of its size replaces the bytes.
+ */
 const GROWTH_BYTES_MIN = 8 * 1024 * 1024;
 const GROWTH_SHARE_MIN = 0.1;
-/** With more objects, the last pause of a collection can come near an election timeout. V8 then chooses when to collect. */
+/**
+ * No collection is started above this size of objects, because its last pause could come near an election timeout. V8
+ * then chooses when to collect.
+ */
 const OBJECT_BYTES_MAX = 256 * 1024 * 1024;
 
-/** Its subscribers free their buffers. Each thread has its own. */
+/** The diagnostics channel whose subscribers free their buffers on each message. Each thread has its own channel. */
 export const IDLE_CHANNEL = 'quorate.idle';
 
 export interface ThreadMemory extends NativeMemory {
-  /** The processor time of this thread so far. */
+  /** Returns the processor time of this thread so far. */
   busyMs(): number;
-  /** The size of this thread's heap with its buffers. */
+  /** Returns the size of this thread's heap with its buffers. */
   heapBytes(): number;
-  /** The size of the objects in the heap, including garbage. */
+  /** Returns the size of the objects in the heap, including garbage. */
   objectBytes(): number;
   freeBuffers(): void;
 }
 
 /**
- * V8 otherwise collects the whole heap for every 64 MB of buffers, which slows gRPC transfers of large blobs by 5 to
- * 10 %. It applies to all threads. Call it after the start: cached code is valid only for the flags that it was
- * compiled with.
+ * Makes V8 count buffers towards the limit of the heap, in all threads. V8 otherwise collects the whole heap for every
+ * 64 MB of buffers, which slows gRPC transfers of large blobs by 5 to 10 %. Call this after the start, because cached
+ * code is valid only for the flags that it was compiled with.
  */
 export function countBuffersWithHeap(): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
 
 /**
- * Returns the memory that work has left in the calling thread, whenever that becomes idle. Without this, a node has
- * about 45 % more resident memory a minute after work. Steady work has no idle time, so buffers are also freed once a
- * minute. Otherwise the memory of a member keeps growing for an hour or more.
+ * Gives the memory that work has left in the calling thread back to the system, whenever the thread becomes idle.
+ * Without this, a node has about 45 % more resident memory a minute after work. Steady work has no idle time, so
+ * buffers are also freed once a minute. Otherwise the memory of a member keeps growing for an hour or more.
  */
 export function returnMemoryWhenIdle(): void {
   let native: NativeMemory | undefined;
@@ -66,7 +74,9 @@ export function returnMemoryWhenIdle(): void {
   setInterval(check, CHECK_MS).unref();
 }
 
-/** @returns a function to call at every interval. It takes at most one step, and starts no collection during work */
+/**
+ * Returns a function to call at every interval. Each call takes at most one step, and starts no collection during work.
+ */
 export function createIdleCheck(memory: ThreadMemory): () => void {
   let busyMs = memory.busyMs();
   let settledBytes = 0;
@@ -86,7 +96,7 @@ export function createIdleCheck(memory: ThreadMemory): () => void {
   ];
   let next = steps.length;
   let gapLeft: number = GAP_CHECKS.afterStart;
-  /** The start and the collections also make the thread busy, but are not work. */
+  /** Whether load in the coming interval is expected from the start or a collection, which does not count as work. */
   let expectsLoad = true;
   let lightChecks = 0;
   const duringLightWork = (): void => {

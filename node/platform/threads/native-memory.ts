@@ -1,4 +1,4 @@
-/** What returns memory to the system. Node has no API for either, but its process contains the functions. */
+/** The functions that give memory back to the system. Node has no API for either, but its process contains them. */
 export interface NativeMemory {
   /**
    * Starts a collection of this thread's heap that also shrinks it. V8 marks in the background, and moves a limited
@@ -6,7 +6,7 @@ export interface NativeMemory {
    * about a quarter more resident memory a minute after work.
    */
   shrinkHeap(): void;
-  /** Returns the free pages of `malloc`. Does nothing without glibc. */
+  /** Gives the free pages of `malloc` back to the system. Does nothing without glibc. */
   trim(): void;
 }
 
@@ -15,7 +15,10 @@ const CURRENT_ISOLATE = '_ZN2v87Isolate10GetCurrentEv';
 const NOTIFY_PRESSURE = '_ZN2v87Isolate26MemoryPressureNotificationENS_19MemoryPressureLevelE';
 const MODERATE_PRESSURE = 1;
 
-/** A function that this build of Node lacks does nothing. V8 then shrinks the heap later, and by less. */
+/**
+ * Loads the native functions. One that this build of Node lacks does nothing, and V8 then shrinks the heap later and by
+ * less.
+ */
 export function loadNativeMemory(): NativeMemory {
   const library = optional(() => new (process.getBuiltinModule('node:ffi').DynamicLibrary)(null));
   const current = optional(() => library?.getFunction(CURRENT_ISOLATE, { return: 'pointer', arguments: [] }));
@@ -35,6 +38,7 @@ function optional<Value>(load: () => Value): Value | undefined {
   try {
     return load();
   } catch {
+    // This build of Node lacks the module or the function, and the process works without it.
     return undefined;
   }
 }

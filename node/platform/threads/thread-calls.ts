@@ -23,7 +23,7 @@ type Message =
   | { readonly kind: 'notify'; readonly method: string; readonly args: unknown[] }
   | { readonly kind: 'abort'; readonly id: number }
   | { readonly kind: 'result'; readonly id: number; readonly result: unknown }
-  /** `fields` are the other properties of the result; null if the result is the stream itself. */
+  /** `fields` are the other properties of the result, or null if the result is the stream itself. */
   | { readonly kind: 'streamResult'; readonly id: number; readonly stream: number; readonly fields: object | null }
   | { readonly kind: 'error'; readonly id: number; readonly error: PlainError }
   | StreamMessage;
@@ -60,7 +60,7 @@ export class ThreadConnection<Remote extends object = object> {
   /** The running calls of the other thread that have a signal. */
   readonly #abortable = new Map<number, AbortController>();
   #methods: () => object | Promise<object> = () => ({});
-  /** For the calls and streams that this end sends. */
+  /** The last id that this end has given to one of its calls or streams. */
   #lastId = 0;
   #closeReason: Error | null = null;
 
@@ -74,12 +74,18 @@ export class ThreadConnection<Remote extends object = object> {
     return this.#closeReason !== null;
   }
 
-  /** Must be called before the first message arrives, so in the same turn as the constructor. */
+  /**
+   * Sets the methods that the other thread can call. Call this before the first message arrives, so in the same turn as
+   * the constructor.
+   */
   serve<Methods extends object>(methods: Methods): void {
     this.#methods = () => methods;
   }
 
-  /** Like `serve`, but the first call opens the methods. If that fails, so does the call, and the next one tries again. */
+  /**
+   * Serves methods like `serve`, but opens them at the first call. If that fails, so does the call, and the next one
+   * tries again.
+   */
   serveLazily<Methods extends object>(open: () => Promise<Methods>): void {
     let opening: Promise<Methods> | null = null;
     this.#methods = () =>
@@ -89,7 +95,7 @@ export class ThreadConnection<Remote extends object = object> {
       }));
   }
 
-  /** The untyped form of `remote`. */
+  /** Calls a method of the other thread by its name. This is the untyped form of `remote`. */
   async call(method: string, given: readonly unknown[]): Promise<unknown> {
     if (this.#closeReason !== null) throw this.#closeReason;
     const signalAt = given.findIndex((arg) => arg instanceof AbortSignal);
@@ -108,7 +114,7 @@ export class ThreadConnection<Remote extends object = object> {
     return await (streamAt < 0 ? promise : this.#sendUntil(promise, id, given[streamAt] as Bytes));
   }
 
-  /** A call with plain arguments that gets no answer, which saves a message. The method must not fail. */
+  /** Makes a call with plain arguments that gets no answer, which saves a message. The method must not fail. */
   notify<Name extends keyof Remote & string>(method: Name, ...args: Arguments<Remote[Name]>): void {
     this.#post({ kind: 'notify', method, args });
   }
@@ -210,20 +216,23 @@ export class ThreadConnection<Remote extends object = object> {
   async #invoke({ method, args }: Pick<Call, 'method' | 'args'>): Promise<unknown> {
     let owner: unknown;
     let member: unknown = await this.#methods();
-    for (const name of method.split('.')) [owner, member] = [member, (member as Record<string, unknown>)[name]];
+    for (const name of method.split('.')) {
+      owner = member;
+      member = (owner as Record<string, unknown>)[name];
+    }
     assert(typeof member === 'function', `the thread serves ${method}`);
     return await member.apply(owner, args);
   }
 }
 
-/** For the entry file of a `Thread`. */
+/** Returns the connection to the parent thread. The entry file of a `Thread` calls this. */
 export function connectToParent<Remote extends object = object>(): ThreadConnection<Remote> {
   assert(parentPort !== null, 'this module is the entry file of a thread');
   return new ThreadConnection(parentPort);
 }
 
 /**
- * An object that turns `object.a.b(1)` into `send('a.b', [1])`.
+ * Returns an object that turns `object.a.b(1)` into `send('a.b', [1])`.
  * @param local methods that are not forwarded
  */
 export function forwardCalls<Methods extends object>(

@@ -1,7 +1,7 @@
 import { Fault } from '../../../src/base/errors.ts';
 import { fromPlain, type PlainError, toPlain } from './plain-error.ts';
 
-/** Maximum bytes in transit between the threads per stream. */
+/** The maximum number of bytes of one stream that are in transit between the threads. */
 const WINDOW_BYTES = 1024 * 1024;
 /** Chunks are combined up to this size, to send fewer and larger messages. */
 const GATHER_BYTES = 256 * 1024;
@@ -11,11 +11,11 @@ const UNREAD_MS = 60_000;
 /** The messages between two threads about a stream. The bytes are transferred, not copied. */
 export type StreamMessage =
   | { readonly kind: 'chunk'; readonly stream: number; readonly bytes: Uint8Array<ArrayBuffer> }
-  /** From the sender; `error` is null when the stream ended normally. */
+  /** The sender has no more chunks. `error` is null if the stream ended normally. */
   | { readonly kind: 'end'; readonly stream: number; readonly error: PlainError | null }
-  /** From the receiver: this many bytes were read. */
+  /** The receiver has read this many bytes. */
   | { readonly kind: 'taken'; readonly stream: number; readonly bytes: number }
-  /** From the receiver: it closed the stream. */
+  /** The receiver has closed the stream. */
   | { readonly kind: 'leave'; readonly stream: number };
 
 type Post = (message: StreamMessage, transfer: ArrayBuffer[]) => void;
@@ -60,13 +60,14 @@ export class ThreadStreams {
   }
 
   /**
-   * Must be called before the first chunk arrives. Leaving the loop early closes the stream.
+   * Returns the chunks of an incoming stream. Call this before the first chunk arrives. Leaving the loop early closes
+   * the stream.
    * @param onEnd called when the reader has finished or left
    */
   receive(stream: number, onEnd = () => {}): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     const receiving = new Receiving();
     this.#receiving.set(stream, receiving);
-    return this.#take(stream, receiving, onEnd);
+    return this.#readChunks(stream, receiving, onEnd);
   }
 
   /** Closes a stream that will not be read, and notifies the sender. */
@@ -103,7 +104,11 @@ export class ThreadStreams {
     for (const sending of this.#sending.values()) sending.leave();
   }
 
-  async *#take(stream: number, receiving: Receiving, onEnd: () => void): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  async *#readChunks(
+    stream: number,
+    receiving: Receiving,
+    onEnd: () => void,
+  ): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     try {
       for (;;) {
         const bytes = await receiving.next();
@@ -133,7 +138,7 @@ class Sending {
 
   async sent(bytes: number): Promise<'open' | 'left'> {
     this.#inTransit += bytes;
-    while (!this.left && this.#inTransit >= WINDOW_BYTES) await this.#room();
+    while (!this.left && this.#inTransit >= WINDOW_BYTES) await this.#waitForRoom();
     return this.left ? 'left' : 'open';
   }
 
@@ -154,7 +159,7 @@ class Sending {
     this.leave();
   }
 
-  async #room(): Promise<void> {
+  async #waitForRoom(): Promise<void> {
     const timer = this.#isRead ? undefined : setTimeout(() => this.#expire(), UNREAD_MS);
     await new Promise<void>((resolve) => (this.#wake = resolve));
     clearTimeout(timer);
@@ -180,7 +185,7 @@ class Receiving {
     this.#wake();
   }
 
-  /** Null at the end of the stream. */
+  /** Returns the next chunk, or null at the end of the stream. */
   async next(): Promise<Uint8Array<ArrayBuffer> | null> {
     for (;;) {
       const bytes = this.#chunks.shift();
@@ -193,8 +198,8 @@ class Receiving {
 }
 
 /**
- * Combines chunks into larger ones, each with an ArrayBuffer of its own. When the source ends, the last chunk may be
- * shorter. When the source fails, what it gave before comes first, and then its error.
+ * Combines chunks into larger ones, each with an ArrayBuffer of its own. The last chunk may be shorter. If the source
+ * fails, the bytes that it has yielded come first, and then its error.
  */
 export async function* gathered(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
   let buffer = new Uint8Array(new ArrayBuffer(GATHER_BYTES));

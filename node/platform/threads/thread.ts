@@ -5,9 +5,9 @@ import { ThreadConnection } from './thread-calls.ts';
 
 export interface ThreadOptions {
   readonly name: string;
-  /** The thread reads it as `workerData`. */
+  /** A value that the thread reads as `workerData`. */
   readonly data?: unknown;
-  /** Default: that of this thread. */
+  /** The environment of the thread. Default: that of the calling thread. */
   readonly env?: NodeJS.ProcessEnv;
   /**
    * Called if the thread ends without `stop`, with its uncaught error or null. Calls then fail with that error or with
@@ -45,14 +45,18 @@ export class Thread<Remote extends object> extends ThreadConnection<Remote> {
     await this.#handle.terminate();
   }
 
-  /** The bytes of its heap and buffers; null while it is not running. */
+  /** Returns the size of the thread's heap and buffers in bytes, or null while it is not running. */
   async measureMemory(): Promise<number | null> {
+    // The call rejects while the thread is not running.
     const heap = await this.#handle.getHeapStatistics().catch(() => null);
     return heap === null ? null : heap.used_heap_size + heap.external_memory;
   }
 }
 
-/** For a thread that is a client of its own node, which it must reach directly. */
+/**
+ * Returns an environment without proxy variables, for a thread that is a client of its own node and must reach it
+ * directly.
+ */
 export function withoutProxies(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(env).filter(([name]) => !/_proxy$/i.test(name)));
 }
