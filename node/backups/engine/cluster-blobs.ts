@@ -13,32 +13,34 @@ export type BackupClient = Pick<QuorateClient, 'call'> & {
 
 export interface SentBlob {
   readonly size: number;
-  /** They are verified only once they have ended. */
+  /** The bytes of the blob, which are verified only once they have ended. */
   readonly bytes: AsyncIterable<Uint8Array>;
 }
 
 export interface ReadOptions {
   readonly signal?: AbortSignal | undefined;
-  /** The delays before each repetition for one blob. */
+  /** The delays before each retry of one blob. */
   readonly retryMs?: readonly number[] | undefined;
 }
 
-/** Longer than the restart of a member. */
+/** The default delays, which together last longer than the restart of a member. */
 const RETRY_MS = [100, 1000, 3000, 6000, 10_000];
 const REASON_BYTES_MAX = 64 * 1024;
 
 /**
- * Passes the blobs to `take` in their order, or null for one that the cluster no longer has. `take` must read the bytes
- * to their end. It gets a blob again if reading them has failed.
- * @throws Fault `blobUnavailable`; the errors of the client and of `take`
+ * Passes each wanted blob to `onBlob` in order, or null for one that the cluster no longer has. `onBlob` must read the
+ * bytes to their end. It gets a blob again if reading them has failed.
+ * @throws Fault `blobUnavailable`; the errors of the client and of `onBlob`
  */
 export async function readFromCluster(
   client: BackupClient,
   wanted: readonly WantedBlob[],
-  take: (name: BlobName, blob: SentBlob | null) => Promise<void>,
+  onBlob: (name: BlobName, blob: SentBlob | null) => Promise<void>,
   { signal, retryMs = RETRY_MS }: ReadOptions,
 ): Promise<void> {
-  for (let [done, retries] = [0, 0]; done < wanted.length;) {
+  let done = 0;
+  let retries = 0;
+  while (done < wanted.length) {
     const left = wanted.slice(done);
     const blobs = left.map((blob) => ({ name: formatName(blob), ...(blob.size !== undefined && { size: blob.size }) }));
     try {
@@ -46,7 +48,7 @@ export async function readFromCluster(
       await using stack = new AsyncDisposableStack();
       stack.defer(() => reader.close());
       for (const name of left) {
-        await take(name, await readNext(reader, name));
+        await onBlob(name, await readNext(reader, name));
         done += 1;
         retries = 0;
       }

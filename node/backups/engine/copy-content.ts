@@ -17,13 +17,14 @@ const FILE_PACK_BYTES = 16 * 1024 * 1024;
 const FILES_PER_REQUEST = 1024;
 
 export interface BackupDependencies {
-  /** With a token that has the scope `admin`. */
+  /** A client whose token has the scope `admin`. */
   readonly client: BackupClient;
-  /** Their records refer to content too. */
+  /** The layers of the state, whose records refer to content too. */
   readonly layers: readonly StateLayer[];
   readonly target: Target;
 }
 
+/** The number and total size of the blobs that a backup has written to its target. */
 export interface Sent {
   readonly blobs: number;
   readonly bytes: number;
@@ -31,13 +32,13 @@ export interface Sent {
 
 export interface CopyOptions extends ReadOptions {
   readonly onProgress?: ((sent: Sent) => void) | undefined;
-  /** In place of the limit `backupCheckBytes`. */
+  /** Replaces the limit `backupCheckBytes`. */
   readonly checkBytes?: number;
 }
 
 export interface CopiedContent {
   readonly catalog: Catalog;
-  /** With sizes of 0. */
+  /** The blobs that the state refers to and the cluster no longer has. Their sizes are 0. */
   readonly missing: readonly Digest[];
   readonly sent: Sent;
   readonly reused: Reused;
@@ -59,7 +60,8 @@ export async function copyContent(
     sent.bytes += size;
     options.onProgress?.(sent);
   };
-  // Which packs are reused is known only after the walk. Each further walk has fewer of them.
+  // Which packs are reused is known only after the content was walked. If one of them proves damaged, the walk is
+  // repeated without it, so each further walk has fewer packs to reuse.
   for (;;) {
     const { catalog, missing } = await copyAbsent({ ...dependencies, packs }, state.read(), { ...options, onSent });
     const reused = await packs.check(catalog);
@@ -78,6 +80,7 @@ async function copyAbsent(
   const earlier = new PackReader(target, catalog);
   const missing = new Map<string, Digest>();
   const wanted = new Map<string, WantedBlob>();
+  // Marks a blob as used by this backup, and returns whether it is in a pack or waits to be written to one.
   const use = (name: BlobName, key = compactName(name)): boolean =>
     catalog.use(name) || files.has(key) || folders.has(key);
 
@@ -107,23 +110,26 @@ async function copyAbsent(
 
   const readFolders: ReadFolders = async (names, maxBytes) => {
     const all: (Uint8Array | null | 'larger')[] = [];
-    const take = async (name: BlobName, blob: SentBlob | null): Promise<void> => {
+    const onFolder = async (name: BlobName, blob: SentBlob | null): Promise<void> => {
       // The cluster may have evicted a folder that the target has, or is about to get.
       const isEvicted = blob === null && use(name);
       if (isEvicted) await Promise.all([files, folders].map((writer) => writer.settle(compactName(name))));
       const isLarger = (blob?.size ?? catalog.find(name)?.size ?? 0) > maxBytes;
-      const bytes = isLarger ? null : blob === null ? await readEarlier(name) : await concat(blob.bytes);
+      let bytes: Uint8Array | null = null;
+      if (!isLarger) bytes = blob === null ? await readEarlier(name) : await concat(blob.bytes);
       await store(folders, name, blob === null || bytes === null ? blob : { ...blob, bytes: singleChunk(bytes) });
       all.push(isLarger ? 'larger' : bytes);
     };
-    await readFromCluster(client, names, take, options);
+    await readFromCluster(client, names, onFolder, options);
     return all;
   };
 
   for await (const { kind, name } of blobsOfState(state, readFolders, layers)) {
     if (kind === 'folder') continue;
     const key = compactName(name);
-    if (!use(name, key) && !missing.has(key) && wanted.set(key, name).size === FILES_PER_REQUEST) await copyWanted();
+    if (use(name, key) || missing.has(key)) continue;
+    wanted.set(key, name);
+    if (wanted.size === FILES_PER_REQUEST) await copyWanted();
   }
   await copyWanted();
   await Promise.all([files.finish(), folders.finish()]);

@@ -10,7 +10,7 @@ import { type BackupDependencies, type CopiedContent, copyContent, type CopyOpti
 import { takeState, type TakeOptions } from './take-state.ts';
 
 export interface BackupOptions extends CopyOptions, TakeOptions {
-  /** Null: the secrets cannot be restored. */
+  /** The passphrase that encrypts the keys of the secrets. If it is null, the secrets cannot be restored. */
   readonly passphrase: string | null;
   /** Called once all other objects are written. If it throws, the backup fails. */
   readonly beforeManifest?: (id: string) => Promise<void>;
@@ -32,7 +32,7 @@ export async function makeBackup(dependencies: BackupDependencies, options: Back
   const exportKeys = async (): Promise<readonly string[]> =>
     passphrase === null ? [] : (await client.call('POST /v1/cluster/backup/keys', { repeat: 'always', signal })).keys;
   await prepareRepository(target);
-  // The key may be rotated between any two of these requests.
+  // The keys are exported before and after the state, because the key may be rotated between any two of these requests.
   const keysBefore = await exportKeys();
   await using state = await takeState(client, options);
   const { head, records, bytes, sha256, missingLogs } = state;
@@ -60,7 +60,10 @@ export async function makeBackup(dependencies: BackupDependencies, options: Back
   return { backup: { ...manifest, id }, ...copied };
 }
 
-/** Finds a refused token or a node of an earlier version before anything is written. @throws Rejection `needsUpgrade` */
+/**
+ * Checks that the node exports blobs, which reveals a refused token or an earlier version before anything is written.
+ * @throws Rejection `needsUpgrade`
+ */
 export async function expectExport(client: BackupClient, signal: AbortSignal): Promise<void> {
   try {
     for await (const _ of await client.cluster.backupBlobs([], { signal }));

@@ -20,19 +20,24 @@ export class PackWriter {
     this.#packBytes = packBytes;
   }
 
-  /** Whether the blob waits here. It is in the catalog afterwards. */
+  /**
+   * Returns whether the blob is in the pack that is being collected. It enters the catalog when that pack is written.
+   */
   has(key: string): boolean {
     return this.#blobs.has(key);
   }
 
-  /** A large blob is streamed into a pack of its own. If the bytes fail, the blob is not added. */
+  /**
+   * Adds a blob to the current pack, or streams a large one into a pack of its own. If reading its bytes fails, the
+   * blob is not added.
+   */
   async add(digest: Digest, bytes: AsyncIterable<Uint8Array>): Promise<void> {
     if (digest.size > this.#packBytes / 2) {
       const index = encodeIndex([digest]);
       await this.#write(index, bytes);
       return this.#register(index.id, [digest]);
     }
-    if (this.#filled + digest.size > this.#packBytes || this.#blobs.size === PACK_BLOBS) await this.#cut();
+    if (this.#filled + digest.size > this.#packBytes || this.#blobs.size === PACK_BLOBS) await this.#flush();
     const buffer = (this.#buffer ??= Buffer.allocUnsafeSlow(this.#packBytes));
     let at = this.#filled;
     for await (const chunk of bytes) {
@@ -50,23 +55,24 @@ export class PackWriter {
 
   /** Resolves once all blobs are in the target. */
   async finish(): Promise<void> {
-    await this.#cut();
+    await this.#flush();
     await this.#writing;
   }
 
-  /** Nothing is written after this. */
+  /** Waits for a running write, so that nothing is written afterwards. */
   async [Symbol.asyncDispose](): Promise<void> {
+    // Either `finish` has thrown the error of the write, or the backup is already failing with another one.
     await this.#writing.catch(() => undefined);
   }
 
-  async #cut(): Promise<void> {
+  async #flush(): Promise<void> {
     await this.#writing;
     if (this.#buffer === null || this.#blobs.size === 0) return;
     const blobs = [...this.#blobs.values()];
     const index = encodeIndex(blobs);
     this.#register(index.id, blobs);
     this.#writing = this.#write(index, this.#buffer.subarray(0, this.#filled));
-    // The next call throws the error.
+    // The next call that awaits the write throws its error.
     this.#writing.catch(() => undefined);
     this.#blobs = new Map();
     this.#buffer = null;

@@ -13,15 +13,18 @@ const BACKUPS_PER_ROUND = 30;
 const ID_BYTES = 64;
 
 export interface Reused {
-  /** Of the packs that the backup uses and did not write. */
+  /** The total size of the packs that the backup uses and did not write. */
   readonly bytes: number;
-  /** Of those that it has read and found intact. Of the others, it has checked the index and the size. */
+  /**
+   * The size of those reused packs that were read and found intact. For the others, only the index and the size were
+   * checked.
+   */
   readonly checkedBytes: number;
 }
 
 export interface ReuseOptions {
   readonly clusterId: string;
-  /** At least this much is read, if as much is reused. */
+  /** The minimum number of reused bytes to read back, if that many are reused. */
   readonly checkBytes: number;
 }
 
@@ -31,7 +34,7 @@ export class ReusedPacks {
   readonly damaged = new Set<string>();
   readonly #target: Target;
   readonly #options: ReuseOptions;
-  /** The sizes of the packs that may be reused. */
+  /** The sizes of the packs that may be reused, by their IDs. */
   readonly #earlier = new Map<string, number>();
   readonly #written = new Set<string>();
   readonly #intact = new Set<string>();
@@ -41,10 +44,11 @@ export class ReusedPacks {
     this.#options = options;
   }
 
-  /** The packs that are not retired, whose index is intact, and that have the right size. */
+  /** Returns a catalog of the packs that are not retired, have an intact index, and have the right size. */
   async load(): Promise<Catalog> {
     const catalog = new Catalog();
-    // A mark is deleted after its pack, and an index is written after its pack, so they are listed in this order.
+    // A pack's mark as retired is deleted after the pack, and its index is written after the pack. Marks and indexes
+    // are therefore listed before the packs.
     const retired = await this.#sizes(RETIRED);
     if (retired.size > 0) await this.#recallDamage(new Set(retired.keys()));
     const ids = [...(await this.#sizes(INDEXES)).keys()].filter((id) => !retired.has(id) && !this.damaged.has(id));
@@ -60,7 +64,7 @@ export class ReusedPacks {
     return catalog;
   }
 
-  /** Retires the pack and returns null if reading it shows damage. */
+  /** Returns the result of `read`. If that shows damage, retires the pack and returns null. */
   async unlessDamaged<Value>(id: string, read: () => Promise<Value>): Promise<Value | null> {
     try {
       return await read();
@@ -72,8 +76,8 @@ export class ReusedPacks {
   }
 
   /**
-   * Reads the packs whose turn it is, and all of them once any damage is known.
-   * @returns null if the catalog uses a damaged pack; the next one that is loaded does not have it
+   * Reads back the reused packs whose turn it is, or all of them once any damage is known.
+   * @returns null if the catalog uses a damaged pack, which the next catalog from `load` leaves out
    */
   async check(catalog: Catalog): Promise<Reused | null> {
     const used = catalog.usedPacks().map(({ id }) => id);
@@ -89,8 +93,9 @@ export class ReusedPacks {
   }
 
   /**
-   * A removal retires only packs that no manifest has. So a retired pack of the cluster's last backup, or of a later one,
-   * is damaged, and the backup that found it may have ended before it read the other packs and reported it.
+   * Finds the damage that earlier backups have detected. A removal retires only packs that no manifest lists. So a
+   * retired pack that is listed by the cluster's last backup, or by a later one, is damaged. The backup that found the
+   * damage may have ended before it read the other packs and reported it.
    */
   async #recallDamage(retired: ReadonlySet<string>): Promise<void> {
     for (const backup of (await listBackupIds(this.#target)).toReversed()) {
@@ -101,14 +106,16 @@ export class ReusedPacks {
       } catch (error) {
         if (error instanceof Rejection && error.code === 'notFound') continue;
         if (!isDamage(error)) throw error;
-        // A damaged manifest may have had any of them.
+        // A damaged manifest may have listed any of the retired packs.
         for (const id of retired) this.damaged.add(id);
         return;
       }
     }
   }
 
-  /** Continues after the pack at which the previous backup of this cluster stopped. */
+  /**
+   * Reads this backup's share of the packs, continuing after the one at which the cluster's previous backup stopped.
+   */
   async #readInTurn(sorted: readonly string[]): Promise<void> {
     const bytes = this.#bytesOf(sorted);
     let left = Math.max(this.#options.checkBytes, bytes / BACKUPS_PER_ROUND);
@@ -117,7 +124,7 @@ export class ReusedPacks {
     const stored = await this.#target.get(key, { offset: 0, length: ID_BYTES });
     const last = stored === null ? '' : Buffer.from(await concat(stored)).toString();
     const due: string[] = [];
-    for (const id of [...sorted.filter((one) => one > last), ...sorted.filter((one) => one <= last)]) {
+    for (const id of [...sorted.filter((other) => other > last), ...sorted.filter((other) => other <= last)]) {
       if (left <= 0) break;
       due.push(id);
       left -= this.#earlier.get(id) ?? 0;

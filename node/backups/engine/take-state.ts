@@ -13,7 +13,7 @@ const ARCHIVE_WAIT_MS = [1500, 4000, 10_000];
 const RECENT_LOG_MS = 60_000;
 
 export interface TakeOptions extends ReadOptions {
-  /** Has the state while the backup runs, so that the node can release its snapshot. */
+  /** The folder for a copy of the state while the backup runs, so that the node can release its snapshot. */
   readonly tempDir: string;
 }
 
@@ -23,12 +23,15 @@ export interface DownloadedState extends CheckedState {
 }
 
 export interface TakenState extends DownloadedState, AsyncDisposable {
-  /** As in the manifest. */
+  /** The number of attempts that had ended when the backup began, and whose logs were not archived. */
   readonly missingLogs: number;
   read(): AsyncGenerator<Uint8Array, void>;
 }
 
-/** Downloads the state, and again until it has the logs of the attempts that had ended in the first one. */
+/**
+ * Downloads the state to a temporary file. The download is repeated, with delays, until the logs are archived of the
+ * attempts that had recently ended in the first one.
+ */
 export async function takeState(
   client: Pick<BackupClient, 'cluster'>,
   { tempDir, signal, retryMs = ARCHIVE_WAIT_MS }: TakeOptions,
@@ -69,7 +72,7 @@ export async function downloadState(
   return { ...checked, bytes, sha256: sum.digest('hex') };
 }
 
-/** A file without a name leaves nothing behind if the process is killed. */
+/** Creates a file and removes its name, so that nothing is left behind if the process is killed. */
 async function openUnnamed(folder: string): Promise<FileHandle> {
   const path = join(folder, `quorate-state-${randomUUID()}`);
   const file = await open(path, 'wx+', 0o600).catch((error: unknown) => {

@@ -15,23 +15,28 @@ interface Pack {
   readonly id: string;
   /** Where each blob begins, and where the last one ends. */
   readonly offsets: Float64Array;
+  /** One bit for each blob, which is set if the backup uses the blob. */
   readonly used: Buffer;
 }
 
 /** Where the blobs of a target are, and which of them one backup uses. */
 export class Catalog {
   readonly #packs: Pack[] = [];
-  /** The number of the pack × `PACK_BLOBS` + the position in it, which takes less memory than an object. */
-  readonly #places = new Map<string, number>();
+  /**
+   * The position of each blob by its `compactName`, as the number of its pack × `PACK_BLOBS` + its position in that
+   * pack. One number takes less memory than an object.
+   */
+  readonly #positions = new Map<string, number>();
   readonly #content = { blobs: 0, bytes: 0 };
 
-  /** Of the used blobs. */
+  /** The number and total size of the used blobs. */
   get content(): Manifest['content'] {
     return { ...this.#content };
   }
 
   /**
-   * @param only as `used` in a manifest: the other blobs are left out
+   * Adds a pack with its blobs.
+   * @param only a bitmap like `used` in a manifest; blobs whose bit is not set are left out
    * @throws Rejection `tooLarge`
    */
   add(id: string, blobs: readonly Digest[], only?: Uint8Array): void {
@@ -39,22 +44,22 @@ export class Catalog {
     for (const [at, blob] of blobs.entries()) {
       offsets[at + 1] = (offsets[at] ?? 0) + blob.size;
       if (only === undefined || hasBit(only, at))
-        this.#places.set(compactName(blob), this.#packs.length * PACK_BLOBS + at);
+        this.#positions.set(compactName(blob), this.#packs.length * PACK_BLOBS + at);
     }
     this.#packs.push({ id, offsets, used: Buffer.alloc(Math.ceil(blobs.length / 8)) });
-    expectFewBlobs(this.#places.size);
+    expectFewBlobs(this.#positions.size);
   }
 
   find(name: BlobName): Location | null {
-    const found = this.#place(name);
+    const found = this.#locate(name);
     if (found === null) return null;
     const { id, offsets } = found.pack;
     return { pack: id, offset: offsets[found.at] ?? 0, size: sizeOf(found), packBytes: offsets.at(-1) ?? 0 };
   }
 
-  /** @returns false if the blob is in no pack */
+  /** Marks a blob as used by the backup. Returns false if the blob is in no pack. */
   use(name: BlobName): boolean {
-    const found = this.#place(name);
+    const found = this.#locate(name);
     if (found === null) return false;
     const { pack, at } = found;
     if (hasBit(pack.used, at)) return true;
@@ -69,10 +74,10 @@ export class Catalog {
     return packs.map(({ id, used }) => ({ id, used: used.toString('base64') }));
   }
 
-  #place(name: BlobName): { readonly pack: Pack; readonly at: number } | null {
-    const place = this.#places.get(compactName(name));
-    const pack = place === undefined ? undefined : this.#packs[Math.floor(place / PACK_BLOBS)];
-    return place === undefined || pack === undefined ? null : { pack, at: place % PACK_BLOBS };
+  #locate(name: BlobName): { readonly pack: Pack; readonly at: number } | null {
+    const position = this.#positions.get(compactName(name));
+    const pack = position === undefined ? undefined : this.#packs[Math.floor(position / PACK_BLOBS)];
+    return position === undefined || pack === undefined ? null : { pack, at: position % PACK_BLOBS };
   }
 }
 

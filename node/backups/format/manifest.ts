@@ -4,7 +4,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { FORMAT, INDEXES, MISSING, PACKS, STATES } from './layout.ts';
 
 const ID_DIGITS = 16;
-/** The time of the state, and the beginning of the manifest's SHA-256. IDs sort by time. */
+/** Matches the ID of a backup: the time of its state, and the beginning of its manifest's SHA-256. IDs sort by time. */
 export const BACKUP_ID = /^\d{8}T\d{9}Z-[0-9a-f]{16}$/;
 
 const count = z.int().nonnegative();
@@ -12,7 +12,7 @@ const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const manifestSchema = z.object({
   format: z.literal(FORMAT),
   clusterId: z.string(),
-  /** Of the program that wrote the state. */
+  /** The version of the program that wrote the state. */
   version: z.string(),
   madeAt: z.iso.datetime(),
   state: z.object({ sha256, bytes: count, index: count, records: count }),
@@ -20,7 +20,7 @@ const manifestSchema = z.object({
   /** `used` has one bit for each blob of the pack's index, the lowest first: whether it belongs to this backup. */
   packs: z.array(z.object({ id: sha256, used: z.base64() })),
   missing: z.object({ sha256, blobs: count }).nullable(),
-  /** Of attempts that had ended when the backup began, and whose logs were not archived. */
+  /** The number of attempts that had ended when the backup began, and whose logs were not archived. */
   missingLogs: count,
   /** The keys that decrypt the secrets of the state, encrypted with the passphrase. */
   keys: z.base64url().nullable(),
@@ -44,7 +44,10 @@ export function decodeManifest(id: string, bytes: Uint8Array): Backup {
   return { ...readVersioned(manifestSchema, bytes, `the manifest of the backup ${id}`), id };
 }
 
-/** Reads JSON whose field `format` says which programs understand it. @throws Fault `corrupt`, Rejection `wrongVersion` */
+/**
+ * Reads JSON whose field `format` says which programs understand it.
+ * @throws Fault `corrupt`, Rejection `wrongVersion`
+ */
 export function readVersioned<Value>(schema: z.ZodType<Value>, bytes: Uint8Array, what: string): Value {
   try {
     const value: unknown = JSON.parse(new TextDecoder().decode(bytes));
@@ -57,7 +60,7 @@ export function readVersioned<Value>(schema: z.ZodType<Value>, bytes: Uint8Array
   }
 }
 
-/** The keys of all objects that the backup needs besides its manifest. */
+/** Returns the keys of all objects that the backup needs besides its manifest. */
 export function neededObjects({ state, packs, missing }: Manifest): readonly string[] {
   return [
     `${STATES}${state.sha256}`,

@@ -2,7 +2,7 @@ import { hash, randomBytes } from 'node:crypto';
 import { Fault } from '../../../src/base/errors.ts';
 import { type BlobName, type Digest, DIGEST_FUNCTIONS, type DigestFunction } from '../../../src/content/cas/digest.ts';
 
-/** The most blobs in one pack. */
+/** The maximum number of blobs in one pack. */
 export const PACK_BLOBS = 16_384;
 export const NONCE_BYTES = 16;
 const SIZE_BYTES = 8;
@@ -13,9 +13,10 @@ const FUNCTIONS = new Map<number, DigestFunction>(
 );
 
 /**
- * A nonce, and for each blob: the code of its hash function u8 · hash · size u64 BE. The ID is the SHA-256 of that, and
- * so covers the bytes of the blobs too. The nonce keeps a late deletion from hitting the same blobs when they are sent
- * again. A list of missing blobs has the same format, with sizes of 0.
+ * Encodes the index of a pack: a nonce, and for each blob the code of its hash function u8 · hash · size u64 BE. The ID
+ * is the SHA-256 of the index, and so covers the bytes of the blobs too. The nonce gives the same blobs a new ID when
+ * they are sent again, so that a late deletion cannot hit them. A list of missing blobs has the same format, with sizes
+ * of 0.
  */
 export function encodeIndex(
   blobs: readonly Digest[],
@@ -47,7 +48,7 @@ export function decodeIndex(bytes: Uint8Array): readonly Digest[] {
   return blobs;
 }
 
-/** A name as a key of a map, in half the memory of its text. */
+/** Returns a blob's name as a key for maps, which needs half the memory of its usual text. */
 export function compactName({ function: by, hash: digits }: BlobName): string {
   return Buffer.from(`0${DIGEST_FUNCTIONS[by].code}${digits}`, 'hex').toString('latin1');
 }

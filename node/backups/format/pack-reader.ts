@@ -9,7 +9,7 @@ import type { Catalog } from './catalog.ts';
 import { PACKS } from './layout.ts';
 import { damaged, openObject } from './repository.ts';
 
-/** Folders have packs of this size to themselves, which are read whole and kept in memory. */
+/** The size of the packs that contain only folders. Such packs are read whole and kept in memory. */
 export const FOLDER_PACK_BYTES = 1024 * 1024;
 const CACHE_BYTES = 128 * 1024 * 1024;
 const PACKS_AT_ONCE = 4;
@@ -28,7 +28,10 @@ export class PackReader {
     this.#catalog = catalog;
   }
 
-  /** Null if it is in no pack. The caller limits its size. @throws Fault `corrupt` */
+  /**
+   * Returns the verified bytes of a blob, or null if it is in no pack. The caller must check its size first.
+   * @throws Fault `corrupt`
+   */
   async read(name: BlobName): Promise<Uint8Array | null> {
     const found = this.#catalog.find(name);
     if (found === null) return null;
@@ -51,13 +54,13 @@ export interface Pack {
 
 export interface PackedBlob {
   readonly digest: Digest;
-  /** In the index of its pack. */
+  /** The position of the blob in the index of its pack. */
   readonly position: number;
-  /** They are verified only once they have ended, and must be read before the next blob. */
+  /** The bytes of the blob. They are verified only once they have ended, and must be read before the next blob. */
   readonly bytes: AsyncIterable<Uint8Array>;
 }
 
-/** Reads several packs at a time, each from its beginning to its end. */
+/** Runs `work` for each pack, for `PACKS_AT_ONCE` of them at a time. */
 export async function forEachPack<Item extends { readonly id: string }>(
   packs: readonly Item[],
   work: (pack: Item) => Promise<unknown>,
@@ -65,7 +68,10 @@ export async function forEachPack<Item extends { readonly id: string }>(
   await forEachAtOnce(packs, PACKS_AT_ONCE, work);
 }
 
-/** @throws Fault `corrupt` */
+/**
+ * Yields the blobs of a pack, reading it from its beginning to its end.
+ * @throws Fault `corrupt`
+ */
 export async function* readPack(target: Target, { id, blobs }: Pack): AsyncGenerator<PackedBlob, void> {
   const key = `${PACKS}${id}`;
   const reader = new ByteReader(await openObject(target, key));
@@ -82,7 +88,9 @@ export async function* readPack(target: Target, { id, blobs }: Pack): AsyncGener
 
 type Damage = 'truncated' | 'altered';
 
-/** The next bytes of the reader. They end normally only if they are the blob. */
+/**
+ * Yields the next `digest.size` bytes of the reader, and throws the result of `failure` unless they match the digest.
+ */
 export async function* readBlob(
   reader: ByteReader,
   digest: Digest,

@@ -47,7 +47,7 @@ async function hasMarker(target: Target): Promise<boolean> {
   }
 }
 
-/** Of the complete backups, the oldest first. */
+/** Returns the IDs of the complete backups, the oldest first. */
 export async function listBackupIds(target: Target): Promise<string[]> {
   const ids = await Array.fromAsync(target.list(MANIFESTS), ({ key }) => key.slice(MANIFESTS.length));
   return ids.filter((id) => BACKUP_ID.test(id)).toSorted();
@@ -61,13 +61,16 @@ export async function readManifest(target: Target, id: string): Promise<Backup> 
 }
 
 export interface BackupChoice {
-  /** Absent: the newest. */
+  /** The ID of a backup. Default: the newest one. */
   readonly backup?: string | undefined;
-  /** Absent: all that have backups in the target. */
+  /** The ID of a cluster. Default: all clusters that have backups in the target. */
   readonly cluster?: string | undefined;
 }
 
-/** The chosen backup of each chosen cluster, the newest first. @throws as `readManifest` */
+/**
+ * Returns the chosen backup of each chosen cluster, the newest first.
+ * @throws the errors of `readManifest`
+ */
 export async function findBackups(
   target: Target,
   { backup, cluster }: BackupChoice,
@@ -77,7 +80,7 @@ export async function findBackups(
   for (const id of backup === undefined ? (await listBackupIds(target)).toReversed() : [backup]) {
     const found = await readManifest(target, id).catch((error: unknown) => {
       if (backup !== undefined) throw error;
-      // It was deleted meanwhile.
+      // The backup was deleted after it was listed.
       if (error instanceof Rejection && error.code === 'notFound') return null;
       if (newest.size === 0 || cluster !== undefined || !isDamage(error)) throw error;
       throw new Fault('corrupt', `${error.message}, so its cluster is unknown: choose one with --cluster ID`);
@@ -93,21 +96,28 @@ export async function findBackups(
   throw new Rejection('notFound', `found no such backup of cluster ${cluster} in ${target.name}, only of ${clusters}`);
 }
 
+/** Describes the clusters and times of backups, for a message. */
 export function clustersOf(backups: readonly Backup[]): string {
   return backups.map(({ clusterId, madeAt }) => `${clusterId} (${madeAt})`).join(', ');
 }
 
-/** @throws Fault `corrupt` also if it is absent */
+/**
+ * Returns the blobs that the index of a pack lists.
+ * @throws Fault `corrupt`, also if the index is absent
+ */
 export async function readIndex(target: Target, id: string): Promise<readonly Digest[]> {
   return await readList(target, INDEXES, id, PACK_BLOBS);
 }
 
-/** No backup that begins afterwards uses the pack. Those that have it keep it. */
+/** Marks a pack so that no backup that begins afterwards uses it. Backups that already list the pack keep it. */
 export async function retirePack(target: Target, id: string): Promise<void> {
   await target.put(`${RETIRED}${id}`, new Uint8Array(0));
 }
 
-/** @throws as `readIndex` */
+/**
+ * Returns the blobs that a backup lists as missing.
+ * @throws the errors of `readIndex`
+ */
 export async function readMissing(target: Target, { missing }: Manifest): Promise<readonly Digest[]> {
   return missing === null ? [] : await readList(target, MISSING, missing.sha256, LIMITS.backupBlobs);
 }
@@ -120,7 +130,10 @@ async function readList(target: Target, prefix: string, id: string, blobs: numbe
   return decodeIndex(bytes);
 }
 
-/** The bytes of a backup file, which are verified only once they have ended. @throws Fault `corrupt` */
+/**
+ * Yields the bytes of a backup's state file, which are verified only once they have ended.
+ * @throws Fault `corrupt`
+ */
 export async function* readState(target: Target, { state }: Manifest): AsyncGenerator<Uint8Array, void> {
   const key = `${STATES}${state.sha256}`;
   const sum = createHash('sha256');
@@ -131,7 +144,10 @@ export async function* readState(target: Target, { state }: Manifest): AsyncGene
   if (sum.digest('hex') !== state.sha256) throw damaged(target, key, 'is truncated or altered');
 }
 
-/** @throws Fault `corrupt` if it is absent */
+/**
+ * Opens an object that must exist.
+ * @throws Fault `corrupt` if the object is absent
+ */
 export async function openObject(
   target: Target,
   ...object: Parameters<Target['get']>
@@ -141,7 +157,10 @@ export async function openObject(
   return content;
 }
 
-/** Whether an error in reading an object shows that it is damaged. A bad sector does, unlike other errors of a disk. */
+/**
+ * Returns whether an error in reading an object shows that it is damaged. A bad sector does, unlike other errors of a
+ * disk.
+ */
 export function isDamage(error: unknown): error is Fault {
   if (!(error instanceof Fault)) return false;
   const cause = error.cause as NodeJS.ErrnoException | undefined;

@@ -2,7 +2,10 @@ import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:cryp
 import { z } from 'zod';
 import { Rejection } from '../../../src/base/errors.ts';
 
-/** salt · nonce · AES-256-GCM of the keys as JSON · tag, in base64url. The key is scrypt of the passphrase in NFC. */
+/**
+ * Sealed keys are salt · nonce · AES-256-GCM of the keys as JSON · tag, in base64url. The encryption key is scrypt of
+ * the passphrase in NFC.
+ */
 const SALT_BYTES = 16;
 
 const NONCE_BYTES = 12;
@@ -11,7 +14,7 @@ const TAG_BYTES = 16;
 
 const KEY_BYTES = 32;
 
-/** One guess takes 128 MiB. Other values need another format of the manifest. */
+/** The cost of scrypt, with which one guess takes 128 MiB. Other values would need another format of the manifest. */
 const COST = { N: 2 ** 17, r: 8, p: 1, maxmem: 256 * 1024 * 1024 };
 
 export async function sealKeys(keys: readonly string[], passphrase: string): Promise<string> {

@@ -11,7 +11,7 @@ import { expectFewBlobs } from './catalog.ts';
 const BATCHED_FOLDER_BYTES = 1024 * 1024;
 const NO_ENTRIES = new Uint8Array(0);
 
-/** The bytes of each folder; null if it is missing. */
+/** Returns the bytes of each folder, null for one that is missing, or `larger` for one of more than `maxBytes`. */
 export type ReadFolders = (
   folders: readonly WantedBlob[],
   maxBytes: number,
@@ -22,7 +22,10 @@ export interface CheckedState {
   readonly records: number;
 }
 
-/** Reads a backup file to its end, which checks its framing, counts and checksums. @throws as `readBackup` */
+/**
+ * Reads a backup file to its end, which checks its framing, counts and checksums.
+ * @throws the errors of `readBackup`
+ */
 export async function checkState(file: AsyncGenerator<Uint8Array, void>): Promise<CheckedState> {
   await using chunks = file;
   const { head, dump } = await readBackup(chunks);
@@ -31,7 +34,10 @@ export async function checkState(file: AsyncGenerator<Uint8Array, void>): Promis
   return { head, records };
 }
 
-/** Every blob that a backup file refers to, some of them repeatedly. A folder follows the call that has read it. */
+/**
+ * Yields every blob that a backup file refers to, some of them repeatedly. A folder is yielded only after `readFolders`
+ * has read it.
+ */
 export async function* blobsOfState(
   file: AsyncGenerator<Uint8Array, void>,
   readFolders: ReadFolders,
@@ -54,7 +60,7 @@ export async function* blobsOfState(
   }
 }
 
-/** When the attempts ended that wrote a log which the state does not locate, by `logKey`. */
+/** Returns the end times of the attempts that wrote a log for which the state has no location, by `logKey`. */
 export async function unarchivedLogs(file: AsyncGenerator<Uint8Array, void>): Promise<Map<string, number>> {
   const archived = new Set<string>();
   const unarchived = new Map<string, number>();
@@ -73,7 +79,7 @@ export async function unarchivedLogs(file: AsyncGenerator<Uint8Array, void>): Pr
   return unarchived;
 }
 
-/** At level 1 attempts have no `logBytes`. */
+/** Returns whether an attempt wrote a log. At level 1 attempts have no `logBytes`, so their outcome decides. */
 function wroteLog({ logBytes, exitCode, signal, silent, logLost }: EndedAttempt): boolean {
   return logBytes === undefined ? (exitCode ?? signal) !== null && !silent && !logLost : logBytes > 0;
 }

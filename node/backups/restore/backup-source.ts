@@ -7,13 +7,13 @@ import { forEachPack, PackReader, readPack } from '../format/pack-reader.ts';
 import { readIndex, readMissing, readState } from '../format/repository.ts';
 
 export interface SourceOptions {
-  /** As `openKeys` returns them. Null: the values of secrets are forgotten. */
+  /** The keys as `openKeys` returns them, or null to drop the values of secrets. */
   readonly keys: readonly string[] | null;
   /** Called for each restored blob. */
   readonly onBlob?: () => void;
 }
 
-/** A complete backup, for `restore`. */
+/** Returns a complete backup as a source for `restore`. */
 export function backupSource(target: Target, backup: Backup, { keys, onBlob }: SourceOptions): RestoreSource {
   const writeContent: RestoreSource['writeContent'] = async (put) => {
     const missing = await readMissing(target, backup);

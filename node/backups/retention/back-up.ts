@@ -8,7 +8,7 @@ import { CLEAN_UP_MS, Lock, LOCK_TIMES, type LockTimes } from './lock.ts';
 import { type Removal, removeOld } from './remove-old.ts';
 
 export interface BackUpOptions extends BackupOptions {
-  /** Null: all. */
+  /** The number of backups to keep, or null to keep all. */
   readonly keep: number | null;
   readonly signal: AbortSignal;
   /** Called if the backup has to wait for the removal of old backups by another process. */
@@ -17,11 +17,14 @@ export interface BackUpOptions extends BackupOptions {
 }
 
 export interface BackedUp extends MadeBackup {
-  /** Null without `keep`. The new backup is complete in every case. */
+  /** The outcome of removing old backups, or null without `keep`. The new backup is complete in every case. */
   readonly removal: Removal | { readonly kind: 'failed'; readonly error: string } | null;
 }
 
-/** Makes a backup under a lock, and then removes old ones. @throws as `expectExport` and `makeBackup` */
+/**
+ * Makes a backup under a lock, and then removes old ones.
+ * @throws the errors of `expectExport` and `makeBackup`
+ */
 export async function backUp(dependencies: BackupDependencies, options: BackUpOptions): Promise<BackedUp> {
   const { keep, signal, times = LOCK_TIMES } = options;
   const made = await makeLocked(dependencies, options);
@@ -38,7 +41,7 @@ async function makeLocked(dependencies: BackupDependencies, options: BackUpOptio
   const { target } = dependencies;
   const { times = LOCK_TIMES, onWait = () => {} } = options;
   await expectExport(dependencies.client, options.signal);
-  // A target that has other files does not even get a lock.
+  // The target is checked first, so that not even a lock is written to one that has other files.
   await prepareRepository(target.until(options.signal));
   await using lock = await Lock.announce(target, 'backup', times, options.signal);
   const signal = AbortSignal.any([options.signal, lock.signal]);

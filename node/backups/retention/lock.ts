@@ -4,31 +4,37 @@ import { Fault } from '../../../src/base/errors.ts';
 import { LOCKS } from '../format/layout.ts';
 import { readObject, type Target } from '../../platform/object-storage/target.ts';
 
-/** Backups may run together, but data is removed only alone (docs/internals/formats.md#locks-of-a-target). */
+/**
+ * The kind of work that a lock announces. Backups may run together, but data is removed only while nothing else runs
+ * (docs/internals/formats.md#locks-of-a-target).
+ */
 export type LockKind = 'backup' | 'removal';
 
 export interface LockTimes {
   readonly renewMs: number;
-  /** Others delete a lock that was not renewed for this long. Its holder gives it up after half of that. */
+  /** Other processes delete a lock that was not renewed for this long. Its holder gives it up after half of that. */
   readonly expiryMs: number;
   /** How often a backup checks whether a removal has ended. */
   readonly pollMs: number;
-  /** Must advance while the machine is suspended. */
+  /** A clock in milliseconds, which must advance while the machine is suspended. */
   readonly now: () => number;
 }
 
 export const LOCK_TIMES: LockTimes = { renewMs: 60_000, expiryMs: 10 * 60_000, pollMs: 2000, now: Date.now };
 
-/** For a deletion after the work has ended, possibly because the storage does not answer. */
+/** The time limit for a deletion after the work has ended, which it may have because the storage does not answer. */
 export const CLEAN_UP_MS = 5000;
 const LOCK_BYTES_MAX = 4096;
-/** The keys of the locks that each kind cannot work beside. */
+/** For each kind of lock, the keys of the other locks that exclude it. */
 const EXCLUDED_BY: Readonly<Record<LockKind, RegExp>> = {
   backup: /^locks\/removal-[0-9a-f]{16}$/,
   removal: /^locks\/(backup|removal)-[0-9a-f]{16}$/,
 };
 
-/** Whether a process seems to use the target, by the clock of this machine. It writes nothing, and excludes nobody. */
+/**
+ * Returns whether a process seems to use the target, judged by the clock of this machine. Unlike a `Lock`, this check
+ * writes nothing and excludes no other process.
+ */
 export async function hasRecentLock(target: Target, { now, expiryMs }: LockTimes): Promise<boolean> {
   const all = await Array.fromAsync(target.list(LOCKS));
   return all.some(({ key, modifiedAt }) => EXCLUDED_BY.removal.test(key) && now() - modifiedAt <= expiryMs);
@@ -46,7 +52,7 @@ export class Lock {
   readonly #lost = new AbortController();
   readonly #released = new AbortController();
   #renewing: Promise<void> = Promise.resolve();
-  /** When the last successful write began. */
+  /** The time at which the last successful write began. */
   #renewedAt: number;
 
   private constructor(target: Target, kind: LockKind, times: LockTimes) {
@@ -69,7 +75,7 @@ export class Lock {
     return this.#lost.signal;
   }
 
-  /** Whether the lock was valid at all times until now. */
+  /** Returns whether the lock was valid at all times until now. */
   isHeld(): boolean {
     if (this.#times.now() - this.#renewedAt > this.#times.expiryMs / 2)
       this.#lost.abort(new Fault('timedOut', `the lock in ${this.#target.name} was not renewed in time`));
@@ -82,7 +88,7 @@ export class Lock {
   }
 
   /**
-   * Like `expectHeld`, but it also notices if another process has deleted the lock because a clock was wrong.
+   * Checks the lock like `expectHeld`, and also notices if another process has deleted it because a clock was wrong.
    * @throws Fault
    */
   async confirm(signal: AbortSignal): Promise<void> {
@@ -94,8 +100,8 @@ export class Lock {
   }
 
   /**
-   * The kinds of the other locks that exclude this one. Expired ones are deleted first, so that their holders notice it.
-   * Ages are compared by the clock of the storage, so those of the machines may differ.
+   * Returns the kinds of the other locks that exclude this one. Expired locks are deleted first, so that their holders
+   * notice it. Ages are compared by the clock of the storage, so the clocks of the machines may differ.
    */
   async excludedBy(signal: AbortSignal): Promise<ReadonlySet<LockKind>> {
     const target = this.#target.until(signal);
@@ -107,7 +113,7 @@ export class Lock {
     return new Set(others.map(({ key }) => (key.startsWith(`${LOCKS}removal-`) ? 'removal' : 'backup')));
   }
 
-  /** No removal begins afterwards, because it sees this lock. */
+  /** Waits until no removal holds a lock. No removal begins afterwards, because it would see this lock. */
   async waitForRemovals(signal: AbortSignal, onWait: () => void): Promise<void> {
     for (let polls = 0; (await this.excludedBy(signal)).size > 0; polls += 1) {
       if (polls === 0) onWait();
@@ -116,17 +122,21 @@ export class Lock {
     this.expectHeld();
   }
 
-  /** A lock that cannot be deleted expires. */
+  /** Stops renewing the lock, and deletes it. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#released.abort();
     await this.#renewing;
+    // A lock that cannot be deleted expires by itself.
     await this.#target
       .until(AbortSignal.timeout(CLEAN_UP_MS))
       .delete(this.#key)
       .catch(() => {});
   }
 
-  /** An age is negative if that lock is newer, or if the clock of the storage was set back. */
+  /**
+   * Lists the other locks that exclude this one, with their ages relative to it. An age is negative if that lock is
+   * newer, or if the clock of the storage was set back.
+   */
   async #excluding(target: Target): Promise<{ readonly key: string; readonly ageMs: number }[]> {
     const all = await Array.fromAsync(target.list(LOCKS));
     const own = all.find(({ key }) => key === this.#key);
@@ -142,6 +152,7 @@ export class Lock {
       if (signal.aborted || !this.isHeld()) return;
       // A request that hangs must not delay the next check, which stops the work.
       const limited = AbortSignal.any([signal, AbortSignal.timeout(this.#times.expiryMs / 10)]);
+      // A failed renewal is tried again in the next round. `isHeld` gives the lock up if none succeeds in time.
       await this.confirm(limited)
         .then(() => this.#write(limited))
         .catch(() => {});

@@ -14,9 +14,9 @@ import { hasRecentLock, Lock, LOCK_TIMES } from './lock.ts';
 import { backupsOfCluster, type Guard, guardOf, oldAmong, type OldBackups, removeBackups } from './remove-old.ts';
 
 export interface PruneOptions {
-  /** Absent: all, so that only unused data is deleted. */
+  /** The number of backups to keep. If it is absent, all are kept and only unused data is deleted. */
   readonly keep?: number | undefined;
-  /** Required if the target has backups of several. */
+  /** The ID of the cluster, which is required if the target has backups of several clusters. */
   readonly cluster?: string | undefined;
   readonly signal: AbortSignal;
 }
@@ -25,7 +25,10 @@ export interface Pruned extends OldBackups {
   readonly bytes: number;
 }
 
-/** Like `removeOld`, without a new backup. @throws Rejection `conflict` while the target is in use; as `findBackups` */
+/**
+ * Removes old backups like `removeOld`, but without a new backup before.
+ * @throws Rejection `conflict` while the target is in use; the errors of `findBackups`
+ */
 export async function prune(all: Target, options: PruneOptions): Promise<Pruned> {
   const { signal } = options;
   await expectRepository(all.until(signal));
@@ -36,7 +39,10 @@ export async function prune(all: Target, options: PruneOptions): Promise<Pruned>
   return await pruneWith(target, guardOf(lock, target, signal), options);
 }
 
-/** For a target that refuses every write. A backup that begins meanwhile may be damaged. @throws as `prune` */
+/**
+ * Prunes a target that refuses every write, and so cannot be locked. A backup that begins meanwhile may be damaged.
+ * @throws the errors of `prune`
+ */
 export async function pruneWithoutLock(all: Target, options: PruneOptions): Promise<Pruned> {
   const target = all.until(options.signal);
   const beforeStep = async (): Promise<void> => {

@@ -10,7 +10,7 @@ const CHANGES_AT_ONCE = 8;
 
 export interface OldBackups {
   readonly backups: readonly string[];
-  /** Those that stay only because newer ones have no secrets, if there are any. */
+  /** The backups that stay only because newer ones have no secrets. It is absent if there are none. */
   readonly keptForSecrets?: readonly string[];
 }
 
@@ -20,7 +20,7 @@ export type Removal =
   | (OldBackups & { readonly kind: 'postponed' });
 
 export interface RemovalOptions {
-  /** It is always kept. Backups of other clusters than its own are kept too. */
+  /** The new backup, which is always kept. Backups of other clusters than its own are kept too. */
   readonly newest: Pick<Backup, 'id' | 'clusterId'>;
   readonly keep: number;
   readonly times: LockTimes;
@@ -64,8 +64,11 @@ export function guardOf(lock: Lock, target: Target, signal: AbortSignal): Guard 
 }
 
 /**
- * A forgotten passphrase must not cost the only backup of the secrets. Only one backup is `certain` to stay, while a
- * number of `uncertain` ones may yet withdraw their manifests: those that are running, and one whose lock is gone.
+ * Selects the backups to delete: all but the first `keep`, except `certain` and the newest ones with secrets. Those
+ * stay so that a forgotten passphrase does not cost the only backup of the secrets.
+ * @param certain the ID of the only backup that is certain to stay
+ * @param uncertain the number of backups that may yet withdraw their manifests: those that are running, and one whose
+ * lock is gone
  */
 export function oldAmong(
   own: readonly OwnBackup[],
@@ -78,7 +81,10 @@ export function oldAmong(
   return { backups: older.filter((id) => !kept.has(id)), ...(keptForSecrets.length > 0 && { keptForSecrets }) };
 }
 
-/** Deletes the `old` backups among all `ids`, and the data that the others do not need. @returns the bytes of that data */
+/**
+ * Deletes the `old` backups among all `ids`, and the data that the others do not need.
+ * @returns the size of that data in bytes
+ */
 export async function removeBackups(
   target: Target,
   guard: Guard,
@@ -89,12 +95,12 @@ export async function removeBackups(
     step(guard, names, (name) => target.delete(`${prefix}${name}`));
   const unused = await unusedBy(target, new Set(ids).difference(new Set(old)));
   await remove(MANIFESTS, old);
-  // Any deletion may reach the storage after the lock has expired. The marks precede a check of the lock, so a backup
-  // that has begun by then has seen them.
+  // Any deletion may reach the storage after the lock has expired. The packs are therefore marked as retired before a
+  // check of the lock, so that a backup that begins after the expiry sees the marks.
   const packs = [...new Set([INDEXES, PACKS, RETIRED].flatMap((prefix) => idsBelow(prefix, unused)))];
   await step(guard, packs, (id) => guard.retire(id));
   for (const prefix of DATA_PREFIXES) await remove(prefix, prefix === RETIRED ? packs : idsBelow(prefix, unused));
-  // A backup that waits may be renewing its lock, so that folder is left out.
+  // A backup that waits may be renewing its lock, so unfinished writes of locks are left alone.
   for (const prefix of [...DATA_PREFIXES, MANIFESTS]) {
     guard.beforeChange();
     await target.removeUnfinished(prefix, prefix === MANIFESTS ? BACKUP_ID : OBJECT_ID);
@@ -110,7 +116,9 @@ async function step(guard: Guard, names: readonly string[], change: (name: strin
   });
 }
 
-/** The data that none of these backups needs. A pack that one of them has keeps its mark. */
+/**
+ * Returns the data objects that none of these backups needs. A pack that one of them lists keeps its mark as retired.
+ */
 async function unusedBy(target: Target, ids: Iterable<string>): Promise<StoredObject[]> {
   const needed = new Set<string>();
   for (const id of ids) {
@@ -135,7 +143,10 @@ interface OwnBackup {
   readonly hasSecrets: boolean;
 }
 
-/** The latest state first. The log index decides, because the time in an ID is that of any member's clock. */
+/**
+ * Returns the backups of the cluster of `newest`, the latest state first. The log index decides the order, because the
+ * time in an ID comes from the clock of whichever member made it.
+ */
 export async function backupsOfCluster(
   target: Target,
   ids: readonly string[],

@@ -5,6 +5,6 @@ export interface BackupContext extends Pick<LayerContext, 'self' | 'logger' | 'f
   readonly replica: Pick<LayerContext['replica'], 'isLeader' | 'state' | 'propose' | 'barrier'>;
   readonly tokens: Pick<LayerContext['tokens'], 'lendForBackup'>;
   readonly sealer: Pick<LayerContext['sealer'], 'open'>;
-  /** Where programs of this machine reach the API. */
+  /** The URL at which programs of this machine reach the API. */
   readonly url: string;
 }

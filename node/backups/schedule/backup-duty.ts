@@ -2,7 +2,10 @@ import type { Duty } from '../../server/index.ts';
 import type { BackupContext } from './backup-context.ts';
 import { BackupScheduler } from './backup-scheduler.ts';
 
-/** Makes the scheduled backups. @param thread the entry file of the thread that makes a backup */
+/**
+ * Returns the duty that makes the scheduled backups.
+ * @param thread the entry file of the thread that makes a backup
+ */
 export function backupDuty(context: BackupContext, thread: URL): Duty {
   const scheduler = new BackupScheduler({
     ...context,

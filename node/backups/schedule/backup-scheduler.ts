@@ -11,15 +11,15 @@ import { newId } from '../../platform/new-id.ts';
 import { CronLines, throwIfRefused } from '../../server/index.ts';
 import type { BackupContext } from './backup-context.ts';
 
-/** After a failed backup, unless the next one is due earlier. */
+/** The delay before a failed backup is retried, unless the next one is due earlier. */
 const RETRY = { minMs: 60_000, maxMs: 60 * 60_000 };
-/** Timers do not follow changes of the clock. */
+/** The longest sleep before the time is checked again, because timers do not follow changes of the clock. */
 const SLEEP_MAX_MS = 60_000;
 const PROPOSE_AGAIN_MS = 1000;
 const STOP_MS = 4000;
 const DAMAGE = 'the new backup is complete, but earlier backups are damaged: check the storage, and verify them';
 
-/** `id` and `error` are as in the command `endBackup`. */
+/** The outcome of a scheduled backup. `id` and `error` mean the same as in the command `endBackup`. */
 export interface BackupResult {
   readonly id: string | null;
   readonly error: string | null;
@@ -29,7 +29,7 @@ export interface BackupResult {
 }
 
 export interface SchedulerDependencies extends Pick<BackupContext, 'self' | 'replica' | 'logger'> {
-  /** Settles only once the backup has stopped, also after the signal has aborted. */
+  /** Makes a backup. The promise settles only once the backup has stopped, even after the signal has aborted. */
   readonly backUp: (schedule: BackupSchedule, signal: AbortSignal) => Promise<BackupResult>;
   readonly now: () => Timestamp;
 }
@@ -40,7 +40,7 @@ export class BackupScheduler {
   readonly #lines = new CronLines();
   #serving: { readonly revision: number; readonly ending: AbortController } | null = null;
   #served: Promise<void> = Promise.resolve();
-  /** Kept until the state has it, which may take several proposals. */
+  /** The result of this node's last backup. It is kept because recording it in the state may take several proposals. */
   #last: (BackupResult & { readonly run: string }) | null = null;
   #isStopped = false;
 
@@ -48,7 +48,7 @@ export class BackupScheduler {
     this.#dependencies = dependencies;
   }
 
-  /** To be called when the state or the role of the node has changed. */
+  /** Starts or stops serving the schedule. Call this when the state or the role of the node has changed. */
   review(): void {
     const { replica } = this.#dependencies;
     const revision = replica.isLeader && !this.#isStopped ? activeBackupSchedule(replica.state)?.revision : undefined;
@@ -88,7 +88,7 @@ export class BackupScheduler {
     const { revision, dueAt, target } = schedule;
     const now = this.#now();
     if (dueAt === null) return await sleepOrAbort(SLEEP_MAX_MS, { signal });
-    // A later time than these was computed by a clock that was wrong.
+    // A due time after `latest` was computed by a clock that was wrong, so it is not waited for.
     const latest = Math.max(this.#nextTime(schedule) ?? 0, now + RETRY.maxMs);
     if (dueAt > now && dueAt <= latest) return await sleepOrAbort(Math.min(dueAt - now, SLEEP_MAX_MS), { signal });
 
@@ -118,7 +118,7 @@ export class BackupScheduler {
   async #end(schedule: BackupSchedule, run: ScheduledRun): Promise<void> {
     const own = this.#last?.run === run.id ? this.#last : null;
     const { id, error } = own ?? { id: null, error: `the backup was interrupted, because ${run.node} stopped leading` };
-    // Further interruptions are followed by a delay, in case it is the backup that ends each leader.
+    // A first interruption is retried at once. Further ones wait, in case it is the backup that ends each leader.
     const delayMs = own === null && schedule.failures === 0 ? 0 : backoffMs(schedule.failures, RETRY);
     const next = this.#nextTime(schedule);
     const dueAt = id === null ? Math.min(next ?? Infinity, this.#now() + delayMs) : next;
@@ -131,7 +131,10 @@ export class BackupScheduler {
     return this.#lines.read(cron, timeZone).next(this.#now());
   }
 
-  /** The clock of the state stands still while nothing happens, and may be ahead of this node's. */
+  /**
+   * Returns the later of this node's clock and the state's. The latter may be ahead, but stands still while nothing
+   * happens.
+   */
   #now(): Timestamp {
     return Math.max(this.#dependencies.replica.state.cluster?.clock ?? 0, this.#dependencies.now());
   }

@@ -18,7 +18,7 @@ export interface BackupRequest {
   readonly hasBackup: boolean;
   readonly passphrase: string | null;
   readonly tempDir: string;
-  /** For the target. */
+  /** The environment variables with which the target is opened. */
   readonly env: NodeJS.ProcessEnv;
 }
 
@@ -26,7 +26,7 @@ export interface BackupCalls {
   backUp(request: BackupRequest, signal: AbortSignal): Promise<BackupResult>;
 }
 
-/** Each backup has a thread of its own, which returns its memory when it ends. */
+/** Makes a backup in a thread of its own, so that its memory is freed when it ends. */
 export async function backUpInThread(
   entry: URL,
   { tokens, sealer, url, folder }: BackupContext,

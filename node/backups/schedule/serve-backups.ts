@@ -10,7 +10,10 @@ import { connectToParent } from '../../platform/threads/thread-calls.ts';
 import type { BackupResult } from './backup-scheduler.ts';
 import type { BackupCalls, BackupRequest } from './backup-thread.ts';
 
-/** Runs in the thread of a scheduled backup, which is a client of its node's HTTP API, as the command is. */
+/**
+ * Serves the calls in the thread of a scheduled backup. Like the command, the thread is a client of its node's HTTP
+ * API.
+ */
 export function serveBackups(layers: readonly MemberLayer[]): void {
   connectToParent().serve<BackupCalls>({
     backUp: (request, signal) =>
@@ -34,7 +37,10 @@ async function run(
   return { id: backup.id, error, reused, damagedPacks, isRemovalPostponed: removal?.kind === 'postponed' };
 }
 
-/** A leader that has not mounted the storage would otherwise start a new target on its own disk. */
+/**
+ * Throws unless the target has the earlier backups. A leader that has not mounted the storage would otherwise start a
+ * new target on its own disk.
+ */
 async function expectSameTarget(target: Target): Promise<void> {
   try {
     await expectRepository(target);

@@ -8,10 +8,12 @@ import { type ByteRange, checkKey, type StoredObject, type Target } from '../../
 
 const UNFINISHED = /\.[0-9a-f]{12}\.tmp$/;
 const CHUNK_BYTES = 256 * 1024;
-/** What file systems without hard links answer, such as exFAT and SMB. */
+/** The error codes of file systems without hard links, such as exFAT and SMB. */
 const NO_LINKS: ReadonlySet<unknown> = new Set(['EPERM', 'ENOTSUP', 'ENOSYS']);
 
-/** Each object is a file that only its owner can read. The folder is created by the first write. */
+/**
+ * A target in a folder, where each object is a file that only its owner can read. The first write creates the folder.
+ */
 export class FolderTarget implements Target {
   readonly name: string;
   readonly #signal: AbortSignal | undefined;
@@ -83,7 +85,9 @@ export class FolderTarget implements Target {
       await write(() => syncFolder(dirname(path)));
       return result;
     } finally {
+      // The file is still open only after a failure, whose error must not be replaced.
       await file.close().catch(() => {});
+      // `list` ignores a temporary file that remains, and `removeUnfinished` can delete it.
       await rm(temporary, { force: true }).catch(() => {});
     }
   }

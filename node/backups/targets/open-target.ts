@@ -6,9 +6,9 @@ import { PART_BYTES, S3Target } from '../../platform/object-storage/s3-target.ts
 import type { Target } from '../../platform/object-storage/target.ts';
 
 /**
- * Does not access the target yet.
+ * Returns the target that a text names, without accessing it yet.
  * @param text a folder, or `s3://bucket/prefix?options`
- * @param env has the variables `AWS_*`
+ * @param env the environment with the variables `AWS_*`
  * @throws Rejection `invalidRequest`
  */
 export async function openTarget(text: string, env: NodeJS.ProcessEnv): Promise<Target> {
