@@ -29,12 +29,12 @@ import { BazelTables, startOfId } from '../state/tables.ts';
 import { buildResultView, type InvocationView, invocationView, toInvocationView } from './invocation-view.ts';
 import { endpoint } from '../../../src/api/endpoints/endpoint.ts';
 
-/** Builds, as reported by the tools that run them. */
+/** This file defines the endpoints for builds, which the tools that run them report. */
 
 const params = z.strictObject({ id: z.string().regex(INVOCATION_ID, 'must be the invocation id of a build') });
 const cursor = shortText.optional().describe('The `nextCursor` of the previous page.');
 
-/** Build tools may report any text as their project. */
+/** The query of a request for one build. Its project may be any text, because build tools may report any. */
 const buildQuery = readQuery.extend({ project: shortText.optional().describe(projectOfName.description ?? '') });
 
 export const listInvocations = endpoint({
@@ -56,6 +56,7 @@ export const listInvocations = endpoint({
   responses: { 200: { description: 'One page of the list.', schema: pageSchema(invocationView) } },
 });
 
+/** Describes for `findRecords` which builds match a query, which indexes find them, and how they are ordered. */
 export function invocationListing(
   state: ClusterState,
   query: z.output<NonNullable<typeof listInvocations.query>>,
@@ -73,12 +74,12 @@ export function invocationListing(
       among(by.job, job),
       search === undefined ? undefined : [by.idEnd.of(endOf(search)), by.idStart.of(startOfId(search))],
     ],
-    matches: (one) =>
-      (id === undefined || one.id === id) &&
-      (query.state === undefined || stateOf(one) === query.state) &&
-      (job === undefined || jobOfPrincipal(one.owner) === job) &&
-      (search === undefined || matchesId(one.id, search)),
-    before: (one) => last === undefined || invocationCursor(state, one) < last,
+    matches: (build) =>
+      (id === undefined || build.id === id) &&
+      (query.state === undefined || stateOf(build) === query.state) &&
+      (job === undefined || jobOfPrincipal(build.owner) === job) &&
+      (search === undefined || matchesId(build.id, search)),
+    before: (build) => last === undefined || invocationCursor(state, build) < last,
     compare: compareStarts,
   };
 }
@@ -136,7 +137,11 @@ export const listBuildResults = endpoint({
   },
 });
 
-/** Anyone who knows the hash of a blob can read it, so those of events that may hold credentials are not named. */
+/**
+ * Returns the view of a build for one caller. The blobs of a build whose events were stored unfiltered may hold
+ * credentials, and anyone who knows the hash of a blob can read it. Only administrators therefore see those hashes, and
+ * the build's unfiltered command.
+ */
 export function viewFor(
   { isAdmin }: { readonly isAdmin?: boolean | undefined },
   invocation: Invocation,
@@ -149,7 +154,7 @@ export function viewFor(
 
 const TIME_DIGITS = 16;
 
-/** A cursor that sorts by start time, and is stable while other builds are added or removed. */
+/** Returns a cursor that sorts by start time, and that stays valid while other builds are added or removed. */
 export function invocationCursor(state: ClusterState, invocation: Invocation): string {
   const start = String(Math.trunc(startOf(invocation))).padStart(TIME_DIGITS, '0');
   return `${start}.${clusterHas(state, 'namesPerProject') ? tieBreakerOf(invocation) : invocation.id}`;

@@ -34,14 +34,14 @@ export const invocationView = z
         count: z.int(),
         bytes: z.int(),
         blobs: z.array(z.object({ hash: z.string(), size: z.int() })),
-        lost: z.literal(true).optional().describe('They were not in the restored backup.'),
+        lost: z.literal(true).optional().describe('The events were not in the restored backup.'),
       })
       .describe(
         'The number of events, their stored size, and the blobs that contain them, in order. Only administrators see the blobs of a build that began before level 3 of the cluster.',
       ),
   })
   .meta({ id: 'Invocation' });
-/** A build, or another run of a build tool. What the tool has not reported is null. */
+/** A build, or another run of a build tool. A field is null if the tool has not reported its value. */
 export type InvocationView = Wire<typeof invocationView>;
 
 export const buildResultView = z
@@ -49,14 +49,14 @@ export const buildResultView = z
     kind: z
       .enum(BUILD_RESULT_KINDS)
       .describe('Bazel usually reports an `action` only if it fails. `output` is what Bazel printed.'),
-    label: z.string().optional().describe('Of the target, or a target pattern. Absent for `output`.'),
+    label: z.string().optional().describe('The label of the target, or a target pattern. Absent for `output`.'),
     state: z.enum(BUILD_RESULT_STATES).optional().describe('Absent for `output`.'),
     text: z
       .string()
       .optional()
       .describe('The reason for its state, or those lines of the output that cannot contain credentials.'),
-    durationMs: z.number().optional().describe('Of all runs of a test.'),
-    runs: z.int().optional().describe('Of a test, with its shards and attempts.'),
+    durationMs: z.number().optional().describe('The total duration of all runs of a test.'),
+    runs: z.int().optional().describe('The number of runs of a test, including its shards and attempts.'),
     cachedRuns: z.int().optional(),
   })
   .meta({ id: 'BuildResult' });

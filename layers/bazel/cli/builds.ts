@@ -13,17 +13,17 @@ const LIST_OPTIONAL = ['CACHED', 'USER', 'ACTIONS', 'STARTED'];
 const TIMELINE_HEADING = ['AT', 'QUEUED', 'FILES', 'RAN', 'RUNNER', 'STATE', 'JOB', 'WHAT'];
 const TIMELINE_OPTIONAL = ['FILES', 'RUNNER', 'QUEUED', 'STATE'];
 
-/** An action of a build that ran on a machine of the cluster, as its last attempt. Times are milliseconds. */
+/** The last attempt of an action that ran on a machine of the cluster. All times are in milliseconds. */
 interface TimelineEntry {
   readonly job: string;
   readonly what: string;
   readonly state: JobState | FinalState;
   readonly runner: string;
-  /** Its start, relative to the start of the build. */
+  /** The start of the attempt, relative to the start of the build. */
   readonly atMs: number;
-  /** The wait for a runner. */
+  /** How long the job waited for a runner. */
   readonly queuedMs: number;
-  /** The wait for its input files on that runner. */
+  /** How long the job waited for its input files on that runner. */
   readonly preparedMs: number;
   readonly ranMs: number;
 }
@@ -31,7 +31,7 @@ interface TimelineEntry {
 interface Timeline {
   readonly jobs: number;
   readonly runners: number;
-  /** The sum over all jobs. */
+  /** The total running time of all jobs. */
   readonly ranMs: number;
   /** The slowest jobs, in the order of their start. */
   readonly longest: readonly TimelineEntry[];
@@ -110,7 +110,11 @@ function formatBuildTime({ durationMs, startedAt, state }: InvocationView): stri
   return state === 'running' ? formatDuration(Date.now() - Date.parse(startedAt)) : '';
 }
 
-/** @param startedAt of the build, and `now` for what still runs: milliseconds of the epoch */
+/**
+ * Summarizes the jobs of a build, and selects the `limit` slowest ones.
+ * @param startedAt the start of the build, in milliseconds since the epoch
+ * @param now the time that counts as the end of jobs that are still running
+ */
 async function buildTimeline(
   jobs: AsyncIterable<JobView>,
   { startedAt, now, limit }: { readonly startedAt: number; readonly now: number; readonly limit: number },
@@ -132,12 +136,13 @@ function totalMs({ queuedMs, preparedMs, ranMs }: TimelineEntry): number {
   return queuedMs + preparedMs + ranMs;
 }
 
-/** Null for a job that has not started. */
+/** Returns the timeline entry of a job, or null if its last attempt has not started. */
 function toTimelineEntry(job: JobView, startedAt: number, now: number): TimelineEntry | null {
   const attempt = job.attempts.at(-1);
   if (attempt?.startedAt === undefined || attempt.startedAt === null) return null;
-  const [submitted, assigned, began] = [job.submittedAt, attempt.assignedAt, attempt.startedAt].map(Date.parse);
-  if (submitted === undefined || assigned === undefined || began === undefined) return null;
+  const submitted = Date.parse(job.submittedAt);
+  const assigned = Date.parse(attempt.assignedAt);
+  const began = Date.parse(attempt.startedAt);
   const ended = attempt.endedAt === null ? now : Date.parse(attempt.endedAt);
   return {
     job: job.id,

@@ -5,7 +5,7 @@ import { CacheSections } from './remote-execution/action-cache/cache-sections.ts
 import { fetchService } from './remote-asset/fetch-service.ts';
 import { remoteExecutionServices } from './remote-execution/services.ts';
 
-/** The gRPC services for Bazel and other clients of its Remote Execution API. */
+/** Returns the gRPC services for Bazel and other clients of its Remote Execution API. */
 export function grpcServices({
   host,
   core,

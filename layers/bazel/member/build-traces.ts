@@ -9,7 +9,7 @@ import { BazelTables } from '../state/tables.ts';
 
 /** A build that reports no end counts as ended when no action has ended and no event has arrived for this long. */
 export const BUILD_IDLE_MS = 10 * 60_000;
-/** Beyond this number, the oldest builds get no span. */
+/** The maximum number of builds that are followed. Beyond it, the oldest builds get no span. */
 const BUILDS_MAX = 1000;
 
 interface BuildName {
@@ -31,7 +31,7 @@ export function followTraces(context: TraceContext): LayerTraces {
 class BuildTraces implements LayerTraces {
   readonly membership = 'label';
   readonly #context: TraceContext;
-  /** By the id of the trace. */
+  /** The followed builds, by the id of their trace. */
   readonly #builds = createLru<string, Build>(BUILDS_MAX);
 
   constructor(context: TraceContext) {
@@ -43,7 +43,7 @@ class BuildTraces implements LayerTraces {
     return name === null ? null : this.#contextOf(name);
   }
 
-  /** The log has no event for the end of a build, so only `review` returns spans. */
+  /** Records the end of an action. Only `review` returns spans, because the log has no event for the end of a build. */
   changed(change: ChangeEvent): null {
     if (change.kind === 'job' && isFinal(change.job)) this.#noteAction(change.job);
     return null;

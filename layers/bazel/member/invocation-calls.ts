@@ -11,6 +11,7 @@ type InvocationNote = Omit<Extract<Command, { readonly kind: 'noteInvocation' }>
 export interface InvocationCalls {
   /** Returns the invocation that events with this id and project are added to, or null if they begin a new one. */
   find(id: string, project: string): Promise<InvocationView | null>;
+  /** Records further events of an invocation. Rejects with `conflict` unless they continue its known events. */
   note(identity: Identity, note: InvocationNote): Promise<void>;
 }
 

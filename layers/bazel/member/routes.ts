@@ -46,21 +46,21 @@ export interface ResultQuery {
   readonly state?: readonly BuildResult['state'][] | undefined;
   readonly search?: string | undefined;
   readonly limit: number;
-  /** The number of bytes to skip. It stays valid when blobs are merged. */
+  /** The number of bytes of events to skip. Such a cursor stays valid when blobs are merged. */
   readonly cursor?: string | undefined;
 }
 
-/** A page begins no further blob after it has examined this much. */
+/** A page begins no further blob after this many bytes were examined for it. */
 const BYTES_PER_PAGE = 4 * 1024 * 1024;
 
-/** How much is examined before other work has its turn: this thread also runs consensus. */
+/** The number of bytes that are examined before yielding to the event loop, which also runs consensus. */
 const BYTES_PER_TURN = 32 * 1024;
 
 const UNREADABLE: BuildResult = { kind: 'target', label: '', state: 'incomplete', text: 'an event cannot be read' };
 
 const EVENT_HEADERS: Headers = { 'content-type': 'application/octet-stream' };
 
-/** Builds, as reported by the tools that run them. */
+/** Returns the routes that list and show builds, their events and their results. */
 export function invocationRoutes(core: Core, blobs: Pick<ServedBlobs, 'open'>): readonly Route[] {
   async function find(identity: Identity, id: string, { project, consistency }: BuildQuery): Promise<Invocation> {
     const found = await core.state.read(consistency, (state) =>
@@ -105,14 +105,17 @@ export function invocationRoutes(core: Core, blobs: Pick<ServedBlobs, 'open'>): 
         if (begun !== null) yield* begun.stream;
         for (const name of others) yield* (await open(name)).stream;
       }
-      // Administrators get what an earlier version has stored as it is: they can read its blobs anyway.
+      // Administrators get the unfiltered events that an earlier version has stored, since they can read its blobs
+      // anyway.
       const served = filtered === true || allows(identity.scopes, 'admin') ? pieces() : harmlessEvents(pieces());
       return { kind: 'stream', status: 200, headers: EVENT_HEADERS, pieces: served };
     }),
   ];
 }
 
-/** Filters events that an earlier version may have stored. Each is preceded by its length; a malformed one is emptied. */
+/**
+ * Filters events that an earlier version may have stored. Each is preceded by its length; a malformed one is emptied.
+ */
 async function* harmlessEvents(stored: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   const harmless = harmlessEvent([]);
   let writer = new BinaryWriter();
@@ -142,7 +145,7 @@ async function* eventsIn(stored: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   }
 }
 
-/** One page of the results in the stored events of a build. */
+/** Returns one page of the results in the stored events of a build. */
 export async function resultsPage(
   blobs: Pick<ServedBlobs, 'open'>,
   { events, filtered }: Invocation,
@@ -174,7 +177,9 @@ export async function resultsPage(
   return { items, nextCursor: null };
 }
 
-/** The events that begin at `from` or later, with their offsets. Null: the blob ends inside an event. */
+/**
+ * Yields the events that begin at `from` or later, with their offsets. The event is null if the blob ends inside it.
+ */
 async function* eventsWithOffsets(
   blob: Uint8Array,
   from: number,
@@ -191,6 +196,7 @@ async function* eventsWithOffsets(
   }
 }
 
+/** Returns the result in an event, or null if it has none. A truncated or malformed event is shown as `UNREADABLE`. */
 function toBuildResult(event: Uint8Array | null): BuildResult | null {
   try {
     return event === null ? UNREADABLE : resultOfEvent(event);

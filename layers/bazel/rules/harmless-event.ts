@@ -11,15 +11,15 @@ import {
 } from './harmless-text.ts';
 
 /**
- * The fields of Bazel's events that are known to hold no credentials, by their numbers in build_event_stream.proto and
- * command_line.proto of Bazel 9. Numbers, flags and enums are always kept. A text, or a message, that is not listed
- * here is left out, and so is everything that later versions add.
+ * This file lists the fields of Bazel's events that are known to hold no credentials, by their numbers in
+ * build_event_stream.proto and command_line.proto of Bazel 9. Numbers, flags and enums are always kept. A text or a
+ * message that is not listed here is left out, and so is every one that later versions add.
  */
 
 /** Returns what is kept of the content of a field, or null to leave the field out. */
 type Copy = (content: Uint8Array) => Uint8Array | null;
 
-/** By the number of the field. */
+/** How to copy each field of a message, by the number of the field. */
 type Fields = Readonly<Record<number, Copy>>;
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
@@ -32,7 +32,7 @@ const numbers = message({});
 const hidden = text(() => HIDDEN);
 const address = text(harmlessAddress);
 
-/** The label or path of a target, its aspect and its configuration. */
+/** Keeps the label or path of a target, its aspect and its configuration. */
 const targetId = message(kept(1, 2, 3, 5));
 const patternId = message({ 1: text(harmlessPattern) });
 
@@ -67,7 +67,7 @@ const eventId = message({
   29: targetId, // test_progress
 });
 
-/** Its name, address, path, digest and the target of a link, but not its contents. */
+/** The fields of a file that are kept: its name, address, path, digest and link target, but not its contents. */
 const FILE: Fields = { ...kept(1, 4, 5, 7), 2: address };
 const file = message(FILE);
 
@@ -75,7 +75,9 @@ const STATISTICS = new Set(['elapsed time', 'critical path', 'process stats']);
 const fileWithContents = message({ ...FILE, 3: whole });
 const toolLog: Copy = (log) => (STATISTICS.has(textIn(log, 1)) ? fileWithContents(log) : file(log));
 
-/** Its message quotes commands and options. Each of its other fields is a category with a code. */
+/**
+ * Copies a failure without its message, which quotes commands and options. Each other field is a category with a code.
+ */
 const failure = message({ 1: hidden }, numbers);
 
 /**
@@ -120,12 +122,16 @@ export function harmlessEvent(allowed: readonly string[]): Copy {
     try {
       return copy(event);
     } catch {
+      // Copying throws only for a malformed message, which the null result reports.
       return null;
     }
   };
 }
 
-/** The message `Option` has the name and the value apart (2, 3) and as they were written (1), and then its tags. */
+/**
+ * Copies a message `Option`, or returns null to leave it out. It has the option as it was written (field 1), its name
+ * and value (fields 2 and 3), and its tags.
+ */
 function option(content: Uint8Array, allowed: readonly string[]): Uint8Array | null {
   const name = textIn(content, 2);
   const given = textIn(content, 3);
@@ -137,9 +143,9 @@ function option(content: Uint8Array, allowed: readonly string[]): Uint8Array | n
 }
 
 /**
- * Copies a protobuf message with its numbers, and with only those texts, bytes and messages that are listed. The order
- * of the fields is unchanged. The returned function throws if the message is malformed.
- * @param others for the fields that are not listed
+ * Returns a function that copies a protobuf message with its numbers, and with only those texts, bytes and messages
+ * that are listed. The order of the fields is unchanged. The function throws if the message is malformed.
+ * @param others copies the fields that are not listed
  */
 function message(fields: Fields, others: Copy = () => null): (content: Uint8Array) => Uint8Array {
   return (content) => {
@@ -168,7 +174,7 @@ function text(change: (text: string) => string | null): Copy {
   };
 }
 
-/** The value of a text field of a message; empty if it is not set. */
+/** Returns the value of a text field of a message, or an empty string if it is not set. */
 function textIn(content: Uint8Array, field: number): string {
   let found = '';
   const note: Copy = (value) => {

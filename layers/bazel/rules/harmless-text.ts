@@ -1,8 +1,10 @@
-/** What is known to be harmless in the texts of Bazel's events. Everything else is replaced with `HIDDEN`. */
+/** This file decides what is harmless in the texts of Bazel's events. Everything else is replaced with `HIDDEN`. */
 
 export const HIDDEN = '***';
 
-/** Longer texts are hidden without a look at them, which limits the time of the searches below. */
+/**
+ * Longer texts are hidden without being examined, which limits the time that the regular expressions below can take.
+ */
 const TEXT_LENGTH_MAX = 4096;
 
 const wordsOf = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
@@ -31,7 +33,10 @@ const PLAIN_ENTRIES = wordsOf(`BINDIR BRANCH_NAME BUILD_HOST BUILD_SCM_BRANCH BU
   STABLE_GIT_COMMIT TARGET_CPU`);
 
 const LABEL = String.raw`(?:@{1,2}[\w.+~-]*)?//[\w./+-]*(?::[\w./+*-]+)?`;
-/** Without `:` or `...`, nothing distinguishes a label from base64 that begins with two slashes. */
+/**
+ * Matches an absolute target pattern. One without `:` or `...` must be in lower case, because nothing else
+ * distinguishes it from base64 that begins with two slashes.
+ */
 const ABSOLUTE_PATTERN = new RegExp(String.raw`^(?=.*(?::|\.\.\.$)|-?[@/a-z\d_.-]+$)-?${LABEL}$`);
 const RELATIVE_PATTERN = /^-?(?:[\w./+-]*:[\w./+*-]+|(?:[\w./+-]*\/)?\.\.\.)$/;
 const OPTION = new RegExp(String.raw`^--([a-z][a-z\d_]*|(?:no)?${LABEL})(?:=(.*))?$`, 's');
@@ -60,14 +65,18 @@ const SUMMARY_LINE = new RegExp(
 // oxlint-disable-next-line no-control-regex -- Terminal codes begin with the escape character.
 const TERMINAL_CODES = /\u001B\[[\d;]*[A-Za-z]|\r/g;
 
-/** @param allowed the names of variables and entries whose values the operator declared harmless */
+/**
+ * Returns whether the value of the variable or entry with this name may be kept.
+ * @param allowed the names of variables and entries whose values the operator declared harmless
+ */
 export function isHarmlessEntry(name: string, allowed: readonly string[]): boolean {
   return PLAIN_ENTRIES.has(name) || allowed.includes(name);
 }
 
 /**
- * One word of a command line. A word that is no option may be the value of the one before it, or an argument of a
- * program. Null: it is left out, because it is one of the many variables that Bazel's client adds by itself.
+ * Returns the harmless form of one word of a command line. A word that is not an option may be the value of the option
+ * before it, or an argument of a program. Returns null to leave the word out, for the many variables that Bazel's
+ * client adds by itself.
  */
 export function harmlessWord(word: string, allowed: readonly string[]): string | null {
   const [, name, value] = OPTION.exec(word) ?? [];
@@ -79,7 +88,7 @@ export function harmlessWord(word: string, allowed: readonly string[]): string |
   return kept === null ? null : `--${name}=${kept}`;
 }
 
-/** Null: the option is left out. */
+/** Returns the harmless form of an option's value, or null if the whole option is to be left out. */
 export function harmlessValue(option: string, value: string, allowed: readonly string[]): string | null {
   if (NAMING_OPTIONS.has(option)) {
     if (allowed.includes(value.split('=', 1)[0] ?? '')) return value;
@@ -93,18 +102,27 @@ export function harmlessValue(option: string, value: string, allowed: readonly s
   return ADDRESS_OPTIONS.has(option) ? harmlessAddress(value) : HIDDEN;
 }
 
-/** Options as in a shell, without their quotes. The words of a value after the first are hidden like any others. */
+/**
+ * Returns the harmless form of options that are written as in a shell, without their quotes. If a value has several
+ * words, those after the first are treated like any other words.
+ */
 export function harmlessWords(line: string, allowed: readonly string[]): string {
   const words = line.replaceAll(/['"\\]/g, '').match(/\S+/g) ?? [];
   return words.flatMap((word) => harmlessWord(word, allowed) ?? []).join(' ');
 }
 
-/** A name alone is hidden: Bazel takes the rest of a value with an unquoted blank for one, as in `Bearer TOKEN`. */
+/**
+ * Returns a target pattern unchanged, and hides any other text. A bare name is hidden too, because Bazel mistakes the
+ * rest of a value with an unquoted blank for a pattern, as in `Bearer TOKEN`.
+ */
 export function harmlessPattern(pattern: string): string {
   return matches(pattern, ABSOLUTE_PATTERN, RELATIVE_PATTERN) ? pattern : HIDDEN;
 }
 
-/** Keeps the scheme, host and port. Credentials are also found in paths, so only those of files and blobs are kept. */
+/**
+ * Returns the scheme, host and port of an address. Paths can contain credentials too, so only those of files and blobs
+ * are kept.
+ */
 export function harmlessAddress(address: string): string {
   if (address.length > TEXT_LENGTH_MAX) return HIDDEN;
   if (address.startsWith('file:///')) return address;
@@ -114,7 +132,10 @@ export function harmlessAddress(address: string): string {
   return `${scheme}${host}${isPlain ? path : `/${HIDDEN}`}`;
 }
 
-/** What Bazel printed. The other lines repeat options, the environments of actions, and anything that rules print. */
+/**
+ * Returns only the summary lines of what Bazel printed. The other lines repeat options, the environments of actions,
+ * and anything that rules print.
+ */
 export function harmlessOutput(output: string): string {
   const lines = output.replaceAll(TERMINAL_CODES, '').split('\n');
   return lines.flatMap((line) => (matches(line, SUMMARY_LINE) ? `${line}\n` : [])).join('');

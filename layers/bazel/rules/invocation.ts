@@ -6,10 +6,13 @@ export interface Invocation extends InvocationFacts {
   /** The id that the tool chose. */
   readonly id: string;
   readonly project: string;
-  /** The principal that reported it first. No other principal may add events. */
+  /** The principal that reported the invocation first. No other principal may add events. */
   readonly owner: string;
   readonly events: KeptEvents;
-  /** Only the harmless part of its events was stored. Before level 3, a member may have stored credentials with them. */
+  /**
+   * Set if only the harmless part of the events was stored. Before level 3, a member may have stored credentials with
+   * them.
+   */
   readonly filtered?: true;
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;
@@ -27,7 +30,9 @@ export interface InvocationFacts {
   readonly cacheHits?: number;
 }
 
-/** The stored events. They are durable up to number `last`, counted from 1, in blobs that follow each other. */
+/**
+ * The stored events of a build. They are durable up to number `last`, counted from 1, and `packs` has them in order.
+ */
 export interface KeptEvents {
   readonly last: number;
   readonly packs: readonly EventBlob[];
@@ -36,14 +41,14 @@ export interface KeptEvents {
 }
 
 export interface EventBlob {
-  /** For example `sha256:…`. */
+  /** The name of the blob, such as `sha256:…`. */
   readonly blob: string;
   readonly bytes: number;
 }
 
 /**
- * The maximum number of event blobs of one invocation. They are merged as they arrive, so a long build has hardly more than
- * a short one.
+ * The maximum number of event blobs of one invocation. They are merged as they arrive, so a long build has hardly more
+ * than a short one.
  */
 export const EVENT_BLOBS_MAX = 512;
 
@@ -60,21 +65,24 @@ export function startOf({ startedAt, createdAt }: Invocation): number {
   return startedAt ?? createdAt;
 }
 
-/** The order of lists: by the millisecond of the start, and then by `tieBreakerOf`. */
+/** Orders builds as lists show them: by the millisecond of their start, and then by `tieBreakerOf`. */
 export function compareStarts(a: Invocation, b: Invocation): number {
   const order = Math.trunc(startOf(a)) - Math.trunc(startOf(b));
   if (order !== 0 || a === b) return order;
   return Number(tieBreakerOf(a) > tieBreakerOf(b)) - Number(tieBreakerOf(a) < tieBreakerOf(b));
 }
 
-/** A cursor ends with this text. The project is hashed because its name could make the cursor too long. */
+/**
+ * Returns the text that orders builds with the same start, and with which a cursor ends. The project is hashed because
+ * its name could make the cursor too long.
+ */
 export function tieBreakerOf({ id, project }: Invocation): string {
   return `${id}:${hash32(project)}`;
 }
 
 export const BUILD_RESULT_KINDS = ['target', 'test', 'action', 'output'] as const;
 
-/** `incomplete`: the build ended before it had a result. */
+/** The states of a result. `incomplete` means that the build ended before the target or test had a result. */
 export const BUILD_RESULT_STATES = ['failed', 'timedOut', 'incomplete', 'flaky', 'succeeded', 'skipped'] as const;
 
 /** What one event of a build says about a target, a test or an action, or what the tool printed. */

@@ -1,18 +1,20 @@
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import type { BuildResult } from './invocation.ts';
 
-/** The numbers of fields and values are those of Bazel's build_event_stream.proto. */
+/** The numbers of fields and values in this file are those of Bazel's build_event_stream.proto. */
 
 type Outcome = Pick<BuildResult, 'state' | 'text'>;
 
 const PAYLOAD = { progress: 3, aborted: 4, action: 7, completed: 8, testSummary: 9 } as const;
 const ID = { pattern: 4, targetCompleted: 5, actionCompleted: 6, testSummary: 7, targetConfigured: 16 } as const;
-/** The ids of targets that Bazel can give up: as patterns, when loading, when analysing and when building. */
+/**
+ * The id fields under which Bazel can report an aborted target: as a pattern, or while loading, analysing or building.
+ */
 const ABORTED_TARGETS = [ID.pattern, 10, 19, ID.targetConfigured, 21, ID.targetCompleted];
 
 const NO_RESULT: Outcome = { state: 'incomplete', text: 'no result' };
 
-/** By `TestStatus`. */
+/** The outcome for each value of Bazel's `TestStatus`. */
 const TEST_OUTCOMES: Readonly<Record<number, Outcome>> = {
   1: { state: 'succeeded' },
   2: { state: 'flaky' },
@@ -23,7 +25,7 @@ const TEST_OUTCOMES: Readonly<Record<number, Outcome>> = {
   8: { state: 'incomplete', text: 'the build stopped before the test' },
 };
 
-/** By `AbortReason`. */
+/** The outcome for each value of Bazel's `AbortReason`. */
 const ABORTED_OUTCOMES: Readonly<Record<number, Outcome>> = {
   1: { state: 'incomplete', text: 'interrupted' },
   2: { state: 'timedOut' },
@@ -40,7 +42,10 @@ const ABORTED_OUTCOMES: Readonly<Record<number, Outcome>> = {
 
 const decoder = new TextDecoder();
 
-/** Most events have no result. Throws if the event is malformed. @param bytes the message `BuildEvent` */
+/**
+ * Returns the result in an event, or null for the many events that have none. Throws if the event is malformed.
+ * @param bytes the encoded message `BuildEvent`
+ */
 export function resultOfEvent(bytes: Uint8Array): BuildResult | null {
   const event = new Message(bytes);
   const id = event.message(1);
@@ -80,7 +85,9 @@ function ofTest(summary: Message): Omit<BuildResult, 'kind'> {
   return { ...outcome, durationMs, runs: summary.number(1), cachedRuns: summary.number(6) };
 }
 
-/** Without its exit code: Bazel reports 1 there whatever the program returned. */
+/**
+ * Returns the outcome of an action. It omits the exit code, for which Bazel reports 1 whatever the program returned.
+ */
 function ofAction(action: Message): Outcome {
   const state = action.number(1) === 1 ? 'succeeded' : 'failed';
   return { state, text: `${action.text(8) || 'an'} action ${state}` };

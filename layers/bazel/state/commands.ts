@@ -37,7 +37,7 @@ const isFacts = partialShape({
   cacheHits: isCount,
 } satisfies ChecksOf<InvocationFacts>);
 
-/** What a build tool reported of an invocation: events after number `after` up to `events.last`, and their facts. */
+/** Records the events that a build tool reported after number `after` up to `events.last`, and the facts in them. */
 export const noteInvocation = defineLogCommand({
   kind: 'noteInvocation',
   fields: {
@@ -56,8 +56,8 @@ export const noteInvocation = defineLogCommand({
   // A build that has begun may report its further events, which add no record.
   addsHistory: ({ after }) => after === 0,
   /**
-   * Two nodes may receive the events of one invocation at once, from a client that has reconnected. The one
-   * that does not continue from where the known events end is refused, and reads the record again.
+   * Adds the events to the invocation. Two nodes may receive the events of one invocation at once, from a client that
+   * has reconnected. The node whose events do not continue the known ones is refused, and reads the record again.
    */
   apply(changes, { id, project, after, events, facts }, { id: owner }) {
     const { state, now } = changes;
@@ -78,7 +78,7 @@ export const noteInvocation = defineLogCommand({
   },
 });
 
-/** The invocation that events with this id and project are added to. */
+/** Returns the invocation to which events with this id and project are added, or undefined if they begin a new one. */
 export function continuedInvocation(
   state: ClusterState,
   { id, project }: Pick<Invocation, 'id' | 'project'>,
@@ -86,7 +86,7 @@ export function continuedInvocation(
   return state.of(BazelTables).invocations.find(nameAtLevel(state, { name: id, project }));
 }
 
-/** Removes the least recently updated invocation of the project that has most. */
+/** Removes the least recently updated invocation of the project that has the most, if the table is at its limit. */
 function makeRoom(changes: ChangeSet): void {
   const { holdings } = changes.state;
   const { invocations } = changes.state.of(BazelTables);

@@ -11,7 +11,7 @@ declare module '../../../src/state/tables/layer-types.ts' {
   }
 }
 
-/** Tools choose the ids of builds, so these ids have no useful order. */
+/** The indexes of builds. Lists are ordered by start time, because tools choose the ids, which have no useful order. */
 const INVOCATION_INDEXES = {
   all: { ...LISTED.all, compare: compareStarts },
   project: { ...LISTED.project, compare: compareStarts },
@@ -32,12 +32,12 @@ export class BazelTables {
   }).withIndexes(INVOCATION_INDEXES);
 }
 
-/** The term for the shortest beginning by which `beginsId` finds an id. */
+/** Returns the term of an id in the index `idStart`: the shortest beginning by which `beginsId` finds it. */
 export function startOfId(id: string): string {
   return id.slice(0, 4);
 }
 
-/** The least recently updated build gives way first. */
+/** Orders builds as they give way: the least recently updated one first. */
 export function compareInvocations(a: Invocation, b: Invocation): number {
   return a.changedAt - b.changedAt || compareText(a.id, b.id) || compareText(a.project, b.project);
 }

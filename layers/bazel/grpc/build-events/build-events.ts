@@ -36,23 +36,26 @@ import { inBatches } from './in-batches.ts';
 interface BuildEventsDependencies {
   readonly host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'folders'>;
   readonly invocations: InvocationCalls;
-  /** The names of variables of the client that are kept. */
+  /** The names of the client's environment variables whose values are kept in the stored events. */
   readonly clientEnv: readonly string[];
 }
 
 type Acknowledgement = MessageInitShape<typeof PublishBuildToolEventStreamResponseSchema>;
 
-interface Source {
+/** The build that events belong to, and the caller who reports them. */
+interface ReportedBuild {
   readonly id: string;
   readonly project: string;
   readonly identity: Identity;
 }
 
-/** How often the update is retried when another node has stored events of the same build in the meantime. */
+/**
+ * How often an update is tried in all. It fails if another node has stored events of the same build in the meantime.
+ */
 const TRIES = 10;
 const namedProject = z.object({ project_id: shortText });
 
-/** Google's PublishBuildEvent service, which Bazel uses with --bes_backend. */
+/** Returns Google's PublishBuildEvent service, which Bazel uses with --bes_backend. */
 export function buildEventService(dependencies: BuildEventsDependencies): ServiceRegistration {
   const events = new BuildEvents(dependencies);
   return registration({
@@ -86,7 +89,7 @@ class BuildEvents {
     this.#harmless = harmlessEvent(dependencies.clientEnv);
   }
 
-  /** Acknowledges the events in order. */
+  /** Stores the events of one stream in batches, and acknowledges them in order. */
   async *receive(
     requests: AsyncIterable<PublishBuildToolEventStreamRequest>,
     call: Call,
@@ -103,7 +106,7 @@ class BuildEvents {
     for await (const batch of batches) {
       const events = batch.map(({ orderedBuildEvent }) => expectEvent(orderedBuildEvent));
       projectId ??= batch[0]?.projectId ?? '';
-      await this.#keep(
+      await this.#storeEvents(
         { id: commonInvocationId(events), project: checkProject(projectId), identity: call.identity },
         events,
         call,
@@ -119,7 +122,7 @@ class BuildEvents {
     const kind = event?.event.case;
     if (at === null || (kind !== 'invocationAttemptStarted' && kind !== 'invocationAttemptFinished')) return;
     const source = { id: checkId(streamId?.invocationId ?? ''), project: checkProject(projectId), identity };
-    await this.#note(source, async (known) => {
+    await this.#updateInvocation(source, async (known) => {
       const isNew = kind === 'invocationAttemptStarted' ? known === null : known?.finishedAt === null;
       if (!isNew) return null;
       return {
@@ -129,8 +132,8 @@ class BuildEvents {
     });
   }
 
-  async #keep(source: Source, events: readonly OrderedBuildEvent[], { metadata }: Call): Promise<void> {
-    await this.#note(source, async (known) => {
+  async #storeEvents(source: ReportedBuild, events: readonly OrderedBuildEvent[], { metadata }: Call): Promise<void> {
+    await this.#updateInvocation(source, async (known) => {
       const { last, packs: blobs } = keptEvents(known);
       const fresh = events.filter(({ sequenceNumber }) => Number(sequenceNumber) > last);
       if (fresh.length === 0) return null;
@@ -147,9 +150,12 @@ class BuildEvents {
     });
   }
 
-  /** @param change returns what to update, given the current state of the invocation, or null for no change */
-  async #note(
-    { id, project, identity }: Source,
+  /**
+   * Reads an invocation, computes an update and proposes it. Starts again if another node has updated it first.
+   * @param change returns what to update, given the current state of the invocation, or null for no change
+   */
+  async #updateInvocation(
+    { id, project, identity }: ReportedBuild,
     change: (
       known: InvocationView | null,
     ) => Promise<{ readonly events: KeptEvents; readonly facts: InvocationFacts } | null>,
@@ -196,7 +202,7 @@ function expectNoGap(events: readonly OrderedBuildEvent[], last: number): void {
   throw new Rejection('wrongState', `the event ${last + 1 + gap} is missing`, { field: 'sequence_number' });
 }
 
-/** All events of one call belong to the same invocation. */
+/** Returns the id of the invocation to which all events of one call must belong. */
 function commonInvocationId(events: readonly OrderedBuildEvent[]): string {
   const [id = '', ...others] = new Set(events.map(({ streamId }) => streamId?.invocationId ?? ''));
   if (others.length === 0) return checkId(id);
@@ -212,19 +218,22 @@ function checkId(id: string): string {
   });
 }
 
-/** Any text is accepted that a name can have: builds pass the `--project_id` that they had for other servers. */
+/**
+ * Returns the project for a `--project_id`. Any short text is accepted, because builds pass the id that they had for
+ * other servers.
+ */
 function checkProject(projectId: string): string {
   checkInput(namedProject, { project_id: projectId });
   return projectId === '' ? DEFAULT_NAME : projectId;
 }
 
-/** Null for events about the stream itself. */
+/** Returns the encoded Bazel event inside an event, or null for an event about the stream itself. */
 function bazelPayload(event: OrderedBuildEvent | undefined): Uint8Array | null {
   const content = event?.event?.event;
   return content?.case === 'bazelEvent' ? content.value.value : null;
 }
 
-/** Each payload is preceded by its length, as in the files that Bazel writes. */
+/** Concatenates payloads, each preceded by its length, as in the files that Bazel writes. */
 function delimited(payloads: readonly Uint8Array[]): Uint8Array {
   const writer = new BinaryWriter();
   for (const payload of payloads) writer.bytes(payload);

@@ -26,8 +26,8 @@ export class EventBlobs {
   }
 
   /**
-   * Resolves when the events are durable.
-   * @param project that of the build
+   * Stores more events, and returns the new list of the build's blobs once they are durable.
+   * @param project the project of the build
    * @throws Rejection `tooLarge` (invocationBytes); Fault `diskFull`, `diskFailed`
    */
   async add(blobs: readonly EventBlob[], bytes: Uint8Array, project?: string): Promise<readonly EventBlob[]> {
@@ -54,9 +54,12 @@ export class EventBlobs {
     return [...before, { blob: formatName(digest), bytes: whole.length }];
   }
 
-  /** Null when the blob cannot be read now; it is then kept unchanged. */
+  /**
+   * Returns the content of a blob, or null if it cannot be read now. Such a blob stays in the list and is not merged.
+   */
   async #read({ blob, bytes }: EventBlob): Promise<Uint8Array | null> {
     const digest: Digest = { ...parseName(blob), size: bytes };
+    // Merging is optional, so the new events are stored even if an earlier blob is unavailable.
     return await this.#dependencies.store.readWhole(digest).catch(() => null);
   }
 }

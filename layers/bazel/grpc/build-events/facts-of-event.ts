@@ -9,7 +9,10 @@ import {
   type BuildToolLogs,
 } from '../protocol/gen/build_event_stream/build_event_stream_pb.js';
 
-/** The facts about a build in one of Bazel's events; most events contain none. @param bytes the message `BuildEvent` */
+/**
+ * Returns the facts about a build that one of Bazel's events contains. Most events contain none.
+ * @param bytes the encoded message `BuildEvent`
+ */
 export function factsOfEvent(bytes: Uint8Array): InvocationFacts {
   const event = fromBinary(BuildEventSchema, bytes, { readUnknownFields: false });
   const { payload } = event;
@@ -31,7 +34,9 @@ export function factsOfEvent(bytes: Uint8Array): InvocationFacts {
   }
 }
 
-/** The target patterns are in the ids of the events that the first one announces. */
+/**
+ * Returns the facts in the first event of a build. The target patterns are in the ids of the events that it announces.
+ */
 function startOf(
   { children }: BuildEvent,
   { command, buildToolVersion, startTimeMillis }: BuildStarted,
@@ -44,7 +49,7 @@ function startOf(
   };
 }
 
-/** How many processes of a build ended in one way, such as `remote cache hit`. */
+/** The number of processes of a build that ended in one way, such as `remote cache hit`. */
 interface RunnerCount {
   readonly name: string;
   readonly count: number;
@@ -58,7 +63,7 @@ function countsOf({ actionSummary }: BuildMetrics): InvocationFacts {
   return { actions, cacheHits: hitsAmong(actions, actionSummary.runnerCount) };
 }
 
-/** Parses lines such as `12,006 processes: 12,004 remote cache hit, 1 internal, 1 remote.` */
+/** Returns the cache hits in a line such as `12,006 processes: 12,004 remote cache hit, 1 internal, 1 remote.` */
 function hitsIn({ log }: BuildToolLogs): InvocationFacts {
   const stats = log.find(({ name }) => name === 'process stats')?.file;
   if (stats?.case !== 'contents') return {};
@@ -71,8 +76,9 @@ function hitsIn({ log }: BuildToolLogs): InvocationFacts {
 }
 
 /**
- * An `action cache hit` is an action whose outputs were up to date, and is not one of the executed `actions`. The other
- * hits count processes, of which an action may have several, as a test has.
+ * Returns how many of the executed `actions` were cache hits. An `action cache hit` is left out: it is an action whose
+ * outputs were up to date, and which was not executed. The other hits count processes. An action such as a test may
+ * have several processes, so the result is limited to the number of actions that are not internal.
  */
 function hitsAmong(actions: number, counts: readonly RunnerCount[]): number {
   const sumOf = (names: RegExp): number =>

@@ -1,14 +1,14 @@
 import { abortable } from '../../../../src/async/wait.ts';
 
-export interface BatchOptions<Item> {
+export interface InBatchesOptions<Item> {
   readonly sizeOf: (item: Item) => number;
   /** A batch ends with the item that reaches this size. */
   readonly maxSize: number;
   /** How long a batch waits for more items after the first. */
   readonly waitMs: number;
-  /** Whether a batch ends with this item without waiting for more. */
+  /** Returns whether a batch ends with this item, without waiting for more. */
   readonly isLast: (item: Item) => boolean;
-  /** Aborts with the signal's reason, even while waiting for the next item. */
+  /** Makes the generator throw the signal's reason, even while it waits for the next item. */
   readonly signal: AbortSignal;
 }
 
@@ -17,7 +17,7 @@ export interface BatchOptions<Item> {
  */
 export async function* inBatches<Item>(
   items: AsyncIterable<Item>,
-  { sizeOf, maxSize, waitMs, isLast, signal }: BatchOptions<Item>,
+  { sizeOf, maxSize, waitMs, isLast, signal }: InBatchesOptions<Item>,
 ): AsyncGenerator<readonly Item[], void> {
   const iterator = items[Symbol.asyncIterator]();
   const read = (): Promise<IteratorResult<Item>> => {
@@ -36,6 +36,7 @@ export async function* inBatches<Item>(
     const timer = setTimeout(() => late.resolve('late'), waitMs);
     next = read();
     while (size < maxSize && !isLast(last)) {
+      // A failure of the source ends this batch. The next round awaits the same promise again, and throws the error.
       const more = await Promise.race([next, late.promise]).catch(() => 'failed' as const);
       if (typeof more === 'string' || more.done === true) break;
       last = more.value;

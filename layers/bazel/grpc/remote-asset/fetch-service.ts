@@ -26,16 +26,17 @@ type Host = Pick<BlobHost, 'missing' | 'stat' | 'results' | 'uploads'>;
 export interface FetchDependencies {
   readonly host: Host;
   readonly sections: CacheSections;
-  /** Empty to disable fetching. */
+  /** The hosts from which files may be downloaded. An empty list disables fetching. */
   readonly hosts: readonly string[];
 }
 
 interface WantedFile extends CachePlace {
   readonly checksum: Checksum;
-  /** The function by which the client will read the blob. */
+  /** The digest function with which the client will read the blob. */
   readonly by: DigestFunction;
 }
 
+/** Returns the service Fetch of the Remote Asset API, which downloads files on behalf of a client. */
 export function fetchService(dependencies: FetchDependencies): ServiceRegistration {
   return registration({
     service: Fetch,
@@ -88,7 +89,9 @@ function fetchHandlers({ host, sections, hosts }: FetchDependencies): Handlers<t
   };
 }
 
-/** As for actions, zero means that the client sets no timeout. */
+/**
+ * Returns how long a download may take, at most `fetchMs`. As for actions, zero means that the client sets no timeout.
+ */
 function timeoutMs(timeout: Duration | undefined): number {
   const wanted = timeout === undefined ? 0 : durationMs(timeout);
   return wanted === 0 ? GRPC_LIMITS.fetchMs : Math.min(Math.max(wanted, 0), GRPC_LIMITS.fetchMs);
@@ -105,7 +108,10 @@ class FetchedFiles {
     this.#host = host;
   }
 
-  /** Null if it must be downloaded. A blob that is found counts as used, because the client reads it next. */
+  /**
+   * Returns the digest of a stored file, or null if the file must be downloaded. A blob that is found counts as used,
+   * because the client reads it next.
+   */
   async find(wanted: WantedFile): Promise<Digest | null> {
     const digest = await this.#findDigest(wanted);
     if (digest === null) return null;
@@ -114,8 +120,9 @@ class FetchedFiles {
   }
 
   /**
-   * @param project whose share of the space the bytes use while they arrive
-   * @throws Rejection `hashMismatch`; as `Uploads`; the errors of the source
+   * Stores a download as a blob if it matches its checksum, and returns its digest.
+   * @param project the project whose share of the space the bytes use while they arrive
+   * @throws Rejection `hashMismatch`; the errors of `Uploads` and of the source
    */
   async store(wanted: WantedFile, source: AsyncIterable<Uint8Array>, project: string): Promise<Digest> {
     const { uploads } = this.#host;
@@ -126,14 +133,17 @@ class FetchedFiles {
     try {
       const size = await uploads.append(id, null, hashed(source, [naming, checking]));
       const name = { function: by, hash: naming.digest() };
-      // The message leaves out the actual hash, with which the caller could read a file whose checksum it does not know.
+      // The message leaves out the actual hash, with which the caller could read a file whose checksum it does not
+      // know.
       if ((checking?.digest() ?? name.hash) !== checksum.hash) {
         throw new Rejection('hashMismatch', 'the downloaded file has another checksum');
       }
       await uploads.finish(id, name, { keepUntil: null, project });
       const digest = { ...name, size };
-      if (checking !== null)
-        await (await this.#host.results()).put(downloadKey(wanted), Buffer.from(formatDigest(digest)));
+      if (checking !== null) {
+        const results = await this.#host.results();
+        await results.put(downloadKey(wanted), Buffer.from(formatDigest(digest)));
+      }
       return digest;
     } catch (error) {
       // Some failures have already ended the upload.
@@ -151,12 +161,16 @@ class FetchedFiles {
       return null;
     }
     const name = { function: wanted.by, hash: wanted.checksum.hash };
+    // A blob that is missing or cannot be examined now is downloaded again.
     const found = await this.#host.stat(name).catch(() => null);
     return found === null ? null : { ...name, size: found.size };
   }
 }
 
-/** Each instance and section has its own entries, because two files with the same SHA-1 can be made. */
+/**
+ * Returns the key under which the action cache has the digest of a download. Each instance and section has its own
+ * entries, because an attacker can make two files with the same SHA-1.
+ */
 function downloadKey({ checksum, by, ...place }: WantedFile): string {
   return entryKey(place, `download ${formatChecksum(checksum)} ${by}`);
 }

@@ -8,16 +8,18 @@ import { GRPC_LIMITS } from '../../../../node/server/grpc/index.ts';
 
 export interface FileRequest {
   readonly uri: string;
-  /** By names in lower case. */
+  /** The request headers, with their names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
 }
 
-/** Bazel does not ask for a content encoding for these. */
+/** The files for which Bazel does not ask for a content encoding. */
 const COMPRESSED_FILE = /\.(?:bz2|gz|jar|tgz|war|xz|zip)$/i;
-/** Some servers call the compression of such a file its content encoding, so Bazel does not undo that. */
+/** The files whose gzip encoding Bazel does not undo, because some servers report their compression as an encoding. */
 const GZIP_FILE = /\.t?gz$/i;
-/** They choose what a site sends. All other headers may contain credentials, and go only to the first origin. */
+/**
+ * The headers that only select what a site sends. Any other may contain credentials, and goes only to the first origin.
+ */
 const PUBLIC_HEADER = /^(?:accept|accept-(?:charset|encoding|language)|range|user-agent)$/;
 
 /** Downloads files from the hosts that an administrator has allowed, with the same result as Bazel's own downloader. */
@@ -32,7 +34,8 @@ export class WebFiles {
   }
 
   /**
-   * Gives the bytes of a file to `store`, which throws Rejection `hashMismatch` if they are not the expected ones.
+   * Downloads a file and passes its bytes to `store`, which throws Rejection `hashMismatch` if they are not the
+   * expected ones.
    * @throws Rejection `forbidden`, `invalidRequest`, `notFound`; Fault `peerUnreachable`; the errors of `store`
    */
   async fetch<Result>(
@@ -40,7 +43,7 @@ export class WebFiles {
     store: (bytes: AsyncIterable<Uint8Array>) => Promise<Result>,
   ): Promise<Result> {
     const url = urlOf(request.uri);
-    // Also ends an answer that is not read, for example because the disk is full.
+    // Aborting at the end also closes an answer that was not read, for example because the disk is full.
     const ended = new AbortController();
     const signal = AbortSignal.any([request.signal, ended.signal]);
     try {
@@ -57,7 +60,10 @@ export class WebFiles {
     }
   }
 
-  /** Every redirect target must be allowed too, so that no site can redirect into the network of this node. */
+  /**
+   * Requests a file and follows redirects. Every redirect target must be allowed too, so that no site can redirect into
+   * the network of this node.
+   */
   async #get(first: URL, { headers, signal }: FileRequest): Promise<HttpAnswer> {
     this.#expectAllowed(first);
     const accepted = headers['accept-encoding'] ?? 'gzip';
@@ -96,7 +102,7 @@ function urlOf(uri: string): URL {
   throw new Rejection('invalidRequest', `${shown} is not an HTTP or HTTPS URL`, { field: 'uris' });
 }
 
-/** Bazel undoes no other encoding than gzip. */
+/** Returns whether the content encoding of an answer must be undone. Like Bazel, this recognizes only gzip. */
 function isEncoded({ headers, url }: HttpAnswer, first: URL): boolean {
   return /^(?:x-)?gzip$/.test(headers['content-encoding'] ?? '') && !anyMatches(GZIP_FILE, first, url);
 }
@@ -105,7 +111,7 @@ function anyMatches(path: RegExp, ...urls: readonly URL[]): boolean {
   return urls.some(({ pathname }) => path.test(pathname));
 }
 
-/** @throws Rejection `hashMismatch` if the bytes are not in that format; the errors of the source */
+/** @throws Rejection `hashMismatch` if the bytes are not compressed with gzip; the faults of the source */
 async function* gunzip(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   try {
     yield* pipeline(Readable.from(source), createGunzip(), () => {}) as AsyncIterable<Buffer>;

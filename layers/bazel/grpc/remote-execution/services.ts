@@ -42,7 +42,7 @@ export interface RemoteExecutionDependencies {
   readonly cacheProperties: readonly string[];
 }
 
-/** Bazel's Remote Execution API: https://github.com/bazelbuild/remote-apis */
+/** Returns the services of Bazel's Remote Execution API: https://github.com/bazelbuild/remote-apis */
 export function remoteExecutionServices({
   host,
   core,
@@ -119,14 +119,17 @@ function subjectOfOperation({ name }: { readonly name: string }): Subject {
   return { kind: 'job', id: jobOfOperation(name) };
 }
 
-/** Null: only the first message of an upload has to contain the name. */
+/**
+ * Returns the instance or job that a ByteStream request concerns, or null if it names no resource. Only the first
+ * message of an upload has to name one.
+ */
 function subjectOfResource({ resourceName }: { readonly resourceName: string }): Subject | null {
   if (resourceName === '') return null;
   const log = parseLogStream(resourceName);
   return log === null ? { kind: 'instance', name: readInstanceName(resourceName) } : { kind: 'job', id: log.job };
 }
 
-/** The capabilities of this cluster. */
+/** Returns the handler that tells clients which parts of the API this cluster supports. */
 export function capabilitiesService(): Handlers<typeof Capabilities.method> {
   const priorities = { priorities: [{ minPriority: -LIMITS.priorityMax, maxPriority: LIMITS.priorityMax }] };
   return {
@@ -157,7 +160,9 @@ export function capabilitiesService(): Handlers<typeof Capabilities.method> {
   };
 }
 
-/** Operations are jobs; jobs that are not actions are not found here. */
+/**
+ * Returns the handlers of the service Operations. An operation is a job, but jobs that are not actions are not found.
+ */
 function operationsService(executions: Executions, core: CoreCalls): Handlers<typeof Operations.method> {
   return {
     getOperation: async ({ name }, { identity }) => await executions.get(jobOfOperation(name), identity),

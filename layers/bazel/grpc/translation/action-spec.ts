@@ -22,16 +22,16 @@ export interface ActionRequest {
   readonly args: readonly string[];
   readonly actionDigest: Digest;
   readonly inputRoot: Digest;
-  /** Empty for the project `default`. */
+  /** The instance name, which is the project. It is empty for the project `default`. */
   readonly instance: string;
-  /** As in the API: 0 is normal, lower values are more urgent. */
+  /** The priority as the API defines it: 0 is normal, and lower values are more urgent. */
   readonly priority: number;
   readonly metadata: RequestMetadata | null;
 }
 
 /**
- * Maximum bytes of an action as a job spec in JSON. Linux usually starts no process with more than half of this in
- * arguments and variables, and a runner accepts messages of twice this.
+ * The maximum size in bytes of an action's job spec in JSON. Linux usually starts no process with more than half of
+ * this in arguments and variables, and a runner accepts messages of twice this.
  */
 const ACTION_BYTES = 4 * 1024 * 1024;
 
@@ -61,7 +61,7 @@ export function specOfAction(request: ActionRequest, { cacheProperties }: Action
     ...(workdir === '.' ? {} : { workdir }),
     ...inputsOf(inputRoot, foldersOf(command), ofPlatform),
     outputs: outputPathsOf(command).map((path) => join(workdir, path)),
-    // If omitted, it can be lowered to the highest one that the token allows.
+    // A normal priority is omitted, so that the default can be lowered to the highest priority that the token allows.
     ...(request.priority !== 0 && {
       priority: Math.min(Math.max(DEFAULT_PRIORITY - request.priority, 0), LIMITS.priorityMax),
     }),
@@ -73,15 +73,19 @@ export function specOfAction(request: ActionRequest, { cacheProperties }: Action
 }
 
 /**
- * A job without inputs needs no preparation, but it differs in two ways: its outputs are always named with SHA-256, and
- * in a container it may start in the folder of the image.
+ * Returns the `inputs` of the spec, or nothing if the action can do without. A job without inputs needs no preparation,
+ * but it differs in two ways: its outputs are always named with SHA-256, and in a container it may start in the folder
+ * of the image.
  */
 function inputsOf(root: Digest, folders: readonly string[], { image }: Partial<JobSpec>): object {
   const isEmpty = root.function === 'sha256' && isEmptyBlob(root) && folders.length === 0;
   return isEmpty && image === undefined ? {} : { inputs: { rootDigest: formatName(root), folders } };
 }
 
-/** The API limits neither the arguments of an action nor its variables or outputs, so only their total size counts. */
+/**
+ * Validates a spec. The API limits neither the arguments of an action nor its variables or outputs, so only their total
+ * size is limited here.
+ */
 function checkSpec(input: object): JobSpec {
   if (Buffer.byteLength(JSON.stringify(input)) > ACTION_BYTES) {
     const message = `the arguments, variables and output paths of an action may have at most ${ACTION_BYTES} bytes`;
@@ -92,7 +96,7 @@ function checkSpec(input: object): JobSpec {
   return spec;
 }
 
-/** Paths relative to the working directory, as the client sent them. */
+/** Returns the declared output paths without duplicates, relative to the working directory as the client sent them. */
 export function outputPathsOf({ outputPaths, outputFiles, outputDirectories }: Command): readonly string[] {
   const paths = outputPaths.length > 0 ? outputPaths : [...outputFiles, ...outputDirectories];
   return [...new Set(paths)];
@@ -114,8 +118,8 @@ export function join(folder: string, path: string): string {
 }
 
 /**
- * The folders that must exist when the command starts: the parents of its outputs, and the outputs that are declared as
- * directories, which Bazel before version 6 does not create itself.
+ * Returns the folders that must exist when the command starts: the parents of its outputs, and the outputs that are
+ * declared as directories, which Bazel before version 6 does not create itself.
  */
 function foldersOf(command: Command): readonly string[] {
   const { workingDirectory, outputPaths, outputDirectories } = command;
@@ -124,7 +128,7 @@ function foldersOf(command: Command): readonly string[] {
   return [...new Set([...parents, ...declared])].filter((folder) => folder !== '.');
 }
 
-/** @param path as `join` returns it */
+/** Returns the parent of a path in the form that `join` returns. */
 function parentOf(path: string): string {
   const end = path.lastIndexOf('/');
   return end <= 0 ? '.' : path.slice(0, end);
@@ -148,7 +152,10 @@ function labelsOf({ actionDigest, metadata }: ActionRequest): Readonly<Record<st
   return Object.fromEntries(labels.map(([name, value]) => [name, shorten(value ?? '')]));
 }
 
-/** In milliseconds. Null: none, which clients express with zero, or with a duration that no action reaches. */
+/**
+ * Returns the timeout of an action in milliseconds, or null if it has none. Clients express that with zero, or with a
+ * duration that no action reaches.
+ */
 function timeoutOf({ timeout }: Action): number | null {
   if (timeout === undefined) return null;
   const ms = Number(timeout.seconds) * 1000 + timeout.nanos / 1_000_000;

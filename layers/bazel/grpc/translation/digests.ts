@@ -9,11 +9,12 @@ const VALUE_OF: Readonly<Record<DigestFunction, Value>> = {
   sha512: Value.SHA512,
 };
 
+/** The supported digest functions, as values of the API's enum. */
 export const DIGEST_VALUES: readonly Value[] = FILE_FUNCTIONS.map((name) => VALUE_OF[name]);
 
 /**
- * A client that specifies no function uses SHA-256. The length of a hash does not help, since those of BLAKE3 are
- * equally long.
+ * Converts the API's value for a digest function. A client that specifies none uses SHA-256. The length of a hash
+ * cannot decide, because those of BLAKE3 are equally long.
  * @throws Rejection `notSupported`
  */
 export function readDigestFunction(value: Value): DigestFunction {

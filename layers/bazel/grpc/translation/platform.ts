@@ -11,7 +11,7 @@ interface Property {
 const IMAGE = 'container-image';
 const ISOLATION = 'isolation';
 const RESOURCES = new Set(['cpu', 'memory', 'gpu', 'disk']);
-/** Common names in clients for the labels that every runner has. */
+/** The names that clients commonly use for the labels that every runner has. */
 const KNOWN_LABELS: Readonly<Record<string, string>> = { osfamily: 'os', isa: 'arch', arch: 'arch' };
 
 /**
@@ -22,9 +22,9 @@ const IGNORED = new Set([
   // Bazel and Buck2 mark actions that a persistent worker could run. Their command also works as an ordinary process.
   'persistentWorkerKey',
   'persistentWorkerProtocol',
-  // Pants sends this to every server, but it is an extension of one.
+  // Pants sends this property to every server, although it is an extension of one particular server.
   'JDK_SYMLINK',
-  // With these, reclient separates the cached results of its versions and of its users.
+  // reclient uses these two to separate the cached results of its versions and of its users.
   'reproxy-version',
   'cache-silo',
 ]);
@@ -37,7 +37,8 @@ export function specOfPlatform(properties: readonly Property[]): Partial<JobSpec
   const valueOf = (wanted: string): string => properties.find(({ name }) => name === wanted)?.value ?? '';
   const image = imageOf(valueOf(IMAGE));
   const isolation = isolationOf(valueOf(ISOLATION));
-  const enclosed = image !== null ? 'image' : isolation === 'sandbox' ? 'sandbox' : null;
+  const sandbox = isolation === 'sandbox' ? 'sandbox' : null;
+  const enclosed = image === null ? sandbox : 'image';
   const resources: Record<string, number | string> = {};
   const constraints = new Set<string>();
   let queue: string | null = null;
@@ -67,12 +68,12 @@ export function specOfPlatform(properties: readonly Property[]): Partial<JobSpec
   };
 }
 
-/** Null: none. */
+/** Returns the name of the image in the property `container-image`, or null if it names none. */
 function imageOf(value: string): string | null {
   return value === '' || value === 'none' ? null : value.replace(/^docker:\/\//, '');
 }
 
-/** Null: the property is not set, or selects runners by a label. */
+/** Returns the isolation that the property asks for, or null if it is not set or selects runners by a label. */
 function isolationOf(value: string): 'process' | 'sandbox' | null {
   return value === 'process' || value === 'sandbox' ? value : null;
 }
@@ -83,7 +84,7 @@ interface Details {
   readonly credentials?: string;
 }
 
-/** Names that other servers use, too. */
+/** The network for each value of the property. The list includes the values that other servers use. */
 const NETWORKS: Readonly<Record<string, 'none' | 'outgoing'>> = {
   none: 'none',
   off: 'none',
@@ -93,8 +94,9 @@ const NETWORKS: Readonly<Record<string, 'none' | 'outgoing'>> = {
 };
 
 /**
- * What a property says about the sandbox or the container of an action. Null: nothing, so it is a label. No runner has
- * it, which refuses an action that would otherwise run with less isolation than it asks for.
+ * Returns what a property says about the sandbox or the container of an action, or null if it says nothing about them.
+ * The property then counts as a label that no runner has. This refuses an action that would otherwise run with less
+ * isolation than it asks for.
  */
 function detailOf(name: string, value: string, enclosed: 'image' | 'sandbox' | null): Details | null {
   if (enclosed !== null && (name === 'network' || name === 'dockerNetwork')) {

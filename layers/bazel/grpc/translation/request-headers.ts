@@ -7,15 +7,15 @@ export interface Qualifier {
 
 /** Qualifiers that need nothing beyond the checksum. */
 const KNOWN = new Set(['checksum.sri', 'bazel.canonical_id']);
-/** A JSON object with the headers of each URI; from Bazel before version 7. */
+/** The qualifier in which Bazel before version 7 sends a JSON object with the headers of each URI. */
 const AUTH_HEADERS = 'bazel.auth_headers';
 /** `http_header:NAME` is for all URIs, `http_header_url:INDEX:NAME` for one. */
 const HEADER = /^http_header:(?<name>.+)$/;
 const HEADER_OF_URI = /^http_header_url:(?<index>\d+):(?<name>.+)$/;
 
 /**
- * The HTTP headers that the client wants to be sent to each of the URIs, by names in lower case. A header for one URI
- * replaces that for all, and the values of a repeated one are joined.
+ * Returns the HTTP headers that the client wants to be sent to each of the URIs, with their names in lower case. A
+ * header for one URI replaces the header for all URIs, and the values of a repeated header are joined.
  * @throws Rejection `invalidRequest` for a qualifier that is not supported
  */
 export function requestHeaders(

@@ -53,7 +53,10 @@ export function parseUploadResource(name: string): UploadResource {
   return { ...readBlob(instance, blob, name).resource, upload };
 }
 
-/** The instance in a name of either form. @throws Rejection `invalidRequest` */
+/**
+ * Returns the instance in the resource name of a blob or an upload.
+ * @throws Rejection `invalidRequest`
+ */
 export function readInstanceName(name: string): string {
   return splitName(name).instance;
 }
@@ -94,14 +97,14 @@ function unreadable(name: string): Rejection {
 }
 
 /**
- * The form is `operations/JOB/logstreams/stdout-1`, since the API places streams below the resource that they belong
- * to.
+ * Returns the name of a log stream, such as `operations/JOB/logstreams/stdout-1`. The API places streams below the
+ * resource that they belong to.
  */
 export function formatLogStream({ job, attempt, stream }: LogStreamName): string {
   return `operations/${job}/logstreams/${stream}-${attempt}`;
 }
 
-/** Null when the name is not that of a log stream. */
+/** Parses the name of a log stream. Returns null for any other name. */
 export function parseLogStream(name: string): LogStreamName | null {
   const [, job = '', stream, attempt] = LOG_STREAM_NAME.exec(name) ?? [];
   if (!isJobId(job) || (stream !== 'stdout' && stream !== 'stderr')) return null;

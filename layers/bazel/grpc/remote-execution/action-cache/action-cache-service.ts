@@ -11,7 +11,10 @@ import type { CasStore } from '../cas/cas-store.ts';
 import { withContents } from './inline-contents.ts';
 import type { ResultCache } from './result-cache.ts';
 
-/** The service ActionCache: results of actions that ran on clients or in this cluster. */
+/**
+ * Returns the handlers of the service ActionCache, which has the results of actions that ran on clients or in this
+ * cluster.
+ */
 export function actionCacheService(
   cache: ResultCache,
   sections: CacheSections,

@@ -12,7 +12,7 @@ import type { CasStore } from '../cas/cas-store.ts';
 export interface WantedContents {
   readonly inlineStdout: boolean;
   readonly inlineStderr: boolean;
-  /** Paths as in the result. */
+  /** The paths of the output files to inline, as they are written in the result. */
   readonly inlineOutputFiles: readonly string[];
   readonly by: DigestFunction;
 }
@@ -32,7 +32,7 @@ export async function withContents(
     const digest = readDigest(message, by, 'digest');
     if (digest.size > room) return null;
     room -= digest.size;
-    // The client reads from its blob what the result lacks.
+    // If the bucket fails, the contents are not inlined, and the client reads them from their blob.
     return await store.readWhole(digest).catch(nullIfBucketFails);
   };
   if (inlineStdout) inlined.stdoutRaw = (await read(inlined.stdoutDigest)) ?? inlined.stdoutRaw;

@@ -19,7 +19,7 @@ import { type CasStore, parseMessage } from '../cas/cas-store.ts';
 import { findMissingInputs } from '../cas/missing-inputs.ts';
 
 export interface ResultCacheDependencies {
-  /** The store as a project uses it, which is charged for the copies that its hits cause. */
+  /** Returns the store as one project uses it. That project is charged for the copies that its cache hits cause. */
   readonly storeOf: (project: string) => CasStore;
   readonly results: () => Promise<Pick<Results, 'get' | 'put'>>;
 }
@@ -41,7 +41,10 @@ export class ResultCache {
     this.#dependencies = dependencies;
   }
 
-  /** Null when there is no result or a blob of it is missing. The blobs of a returned result are kept for a while. */
+  /**
+   * Returns the cached result of an action, or null if there is none or one of its blobs is missing. The blobs of a
+   * returned result are kept for a while.
+   */
   async get(place: CachePlace, action: Digest, lookUp: LookUp = 'first'): Promise<ActionResult | null> {
     for (const section of READ_SECTIONS[place.section]) {
       const result = await this.#getIn({ ...place, section }, action, lookUp);
@@ -69,14 +72,16 @@ export class ResultCache {
     const { $unknown: added, ...result } = fromBinary(ActionResultSchema, bytes);
     if (!hasOutputs(result) && added?.some(({ no }) => no === PRODUCED_NOTHING) !== true) return null;
     // A result counts as missing if its references are invalid, or cannot be checked until the bucket works.
-    const isWhole = await this.#isWhole(result, action, place.instance || DEFAULT_NAME).catch((error: unknown) => {
-      if (error instanceof Rejection || isBucketFault(error)) return false;
-      throw error;
-    });
-    return isWhole ? result : null;
+    const hasAllBlobs = await this.#hasAllBlobs(result, action, place.instance || DEFAULT_NAME).catch(
+      (error: unknown) => {
+        if (error instanceof Rejection || isBucketFault(error)) return false;
+        throw error;
+      },
+    );
+    return hasAllBlobs ? result : null;
   }
 
-  async #isWhole(result: ActionResult, action: Digest, project: string): Promise<boolean> {
+  async #hasAllBlobs(result: ActionResult, action: Digest, project: string): Promise<boolean> {
     const store = this.#dependencies.storeOf(project);
     const digests = (messages: readonly (DigestMessage | undefined)[]): readonly Digest[] =>
       messages.flatMap((message) => (message === undefined ? [] : [readDigest(message, action.function, 'digest')]));
@@ -91,9 +96,12 @@ export class ResultCache {
         const { root, children } = parseMessage(TreeSchema, await store.readWhole(tree));
         const folders = [...(root === undefined ? [] : [root]), ...children];
         const below = folders.flatMap(({ files }) => files.map(({ digest }) => digest));
-        // Clients may also read the directories as blobs of their own, if the result names the root of these.
+        // If the result names a root directory, clients may also read each directory as a blob of its own.
         if (directory !== undefined) {
-          below.push(rootDirectoryDigest, ...folders.flatMap((folder) => folder.directories.map((one) => one.digest)));
+          below.push(
+            rootDirectoryDigest,
+            ...folders.flatMap((folder) => folder.directories.map((child) => child.digest)),
+          );
         }
         if ((await store.missing(digests(below))).length > 0) return false;
       } else if (directory !== undefined && (await findMissingInputs(store, directory)).length > 0) return false;
@@ -112,6 +120,7 @@ function hasOutputs({ outputFiles, outputDirectories, ...links }: ActionResult):
   );
 }
 
+/** Returns the key of an action's result in the table of results. */
 export function resultKey(place: CachePlace, action: Digest): string {
   return entryKey(place, formatDigest(action));
 }

@@ -31,7 +31,7 @@ interface SizedDirectory {
   readonly size: number;
 }
 
-/** The service ContentAddressableStorage. Blobs as streams are in byte-stream-service.ts. */
+/** Returns the handlers of the service ContentAddressableStorage. Streamed blobs are in byte-stream-service.ts. */
 export function blobsService(store: CasStore): Handlers<Methods> {
   return {
     async findMissingBlobs({ blobDigests, digestFunction }, { signal }) {
@@ -98,7 +98,10 @@ function sizeIn(digest: Update['digest']): number {
   return Math.max(Number(digest?.sizeBytes ?? 0n), 0);
 }
 
-/** Such a blob needs neither a file nor a decompressor of its own. */
+/**
+ * Returns whether a blob is stored in a batch with others, so that it needs neither a file nor a decompressor of its
+ * own.
+ */
 function isStoredWithOthers({ digest, compressor }: Update): boolean {
   return compressor === Compressor.IDENTITY && sizeIn(digest) <= BLOB_LIMITS.shortBytes;
 }
@@ -158,7 +161,7 @@ function readCompression(compressor: Compressor): Compression {
 }
 
 /**
- * The folders of a tree, each once, the root first. Missing folders are skipped.
+ * Yields each folder of a tree once, the root first. Missing folders are skipped.
  * @throws Rejection `notFound` for the root, `invalidRequest` for a blob that is not a folder, `tooLarge`
  */
 async function* walkDirectories(store: CasStore, root: Digest): AsyncGenerator<SizedDirectory, void> {

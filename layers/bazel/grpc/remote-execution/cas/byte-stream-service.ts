@@ -27,12 +27,13 @@ import { Uploads } from './uploads.ts';
 
 interface StreamRange {
   readonly start: number;
-  /** Null to read until the attempt has ended. */
+  /** The number of bytes to read, or null to read until the attempt has ended. */
   readonly length: number | null;
 }
 
 /**
- * The service ByteStream: blobs of any size, with resumable uploads, and the outputs of actions, which are read-only.
+ * Returns the handlers of the service ByteStream. It transfers blobs of any size, with resumable uploads, and lets
+ * clients read the outputs of actions.
  */
 export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<typeof ByteStream.method> {
   const uploads = new Uploads(store, { idleMs: GRPC_LIMITS.uploadIdleMs, max: LIMITS.grpcUploads });
@@ -49,7 +50,8 @@ export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<t
       }
       const { digest, compression } = parseBlobResource(resourceName);
       if (start > digest.size) throw outOfRange(`the blob has ${digest.size} bytes`);
-      // For a missing blob, continue, so that `read` reports it.
+      // A read from the end of a blob yields nothing. If the blob is missing, the call goes on so that `read` reports
+      // that.
       if (start === digest.size && start > 0 && (await store.missing([digest])).length === 0) return;
       if (length > 0 && compression !== 'identity') {
         throw new Rejection('invalidRequest', 'a compressed read cannot have a limit', { field: 'read_limit' });
@@ -86,27 +88,30 @@ export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<t
 }
 
 /**
- * The committed size of a blob that already exists. For a compressed upload, whose size is unknown, the API requires
- * -1.
+ * Returns the committed size to report for a blob that already exists. The API requires -1 for a compressed upload,
+ * whose size is unknown.
  */
 function completeSize({ digest, compression }: UploadResource): bigint {
   return compression === 'identity' ? BigInt(digest.size) : -1n;
 }
 
 /**
- * The key contains the client, so that no other client can continue the upload. Several tokens can have the same name,
- * and then the same `id`.
+ * Returns the key of an upload. It contains the client, so that no other client can continue the upload. The token is
+ * preferred to the principal's `id`, which is the same for all tokens with one name.
  */
 function uploadKey({ principal: { id, token } }: Identity, name: string): string {
   return `${token ?? id} ${name}`;
 }
 
-/** Whether a single message contains the whole blob, as is usual. Such an upload need not be resumable. */
+/** Returns whether a single message contains the whole blob, as is usual. Such an upload need not be resumable. */
 function isWhole({ writeOffset, finishWrite }: WriteRequest): boolean {
   return writeOffset === 0n && finishWrite;
 }
 
-/** @returns the offset at which the client ends, or the result of `completeSize` */
+/**
+ * Begins or resumes an upload with the messages of one call.
+ * @returns the offset at which the client ends, or the result of `completeSize`
+ */
 async function receive(
   uploads: Uploads,
   resource: UploadResource,

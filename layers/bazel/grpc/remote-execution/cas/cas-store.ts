@@ -16,26 +16,38 @@ import { GRPC_LIMITS } from '../../../../../node/server/grpc/index.ts';
 /** The blob store as the gRPC services use it. They run in the blob thread, so no bytes are copied between threads. */
 export interface CasStore {
   /**
-   * The missing blobs, in order. Those that exist are kept for a while, because the client will not upload them again.
+   * Returns those blobs that are missing, in the given order. The others are kept for a while, because the client will
+   * not upload them again.
    */
   missing(digests: readonly Digest[]): Promise<readonly Digest[]>;
   /**
-   * For a source that no client can delay.
-   * @param project that the blob is charged to
+   * Stores a blob from a source that no client can delay.
+   * @param project the project that is charged for the blob
    * @throws Rejection `hashMismatch`, `tooLarge`, `storageFull`; Fault `diskFull`; the errors of the source
    */
   put(digest: Digest, source: AsyncIterable<Uint8Array>, project: string): Promise<void>;
-  /** Like `put`, for a source that a client controls. It counts among the unfinished uploads of the project. */
+  /**
+   * Stores a blob from a source that a client controls. The blob counts among the unfinished uploads of the project.
+   */
   upload(digest: Digest, source: AsyncIterable<Uint8Array>, project: string): Promise<void>;
   /** @throws Rejection `notFound`, also when the size differs; `invalidRequest` for a range beyond the end */
   read(digest: Digest, range?: ByteRange): Promise<AsyncIterable<Uint8Array>>;
-  /** The whole blob, for small ones. @throws as `read`; Rejection `tooLarge` */
+  /**
+   * Reads a small blob into memory.
+   * @throws the errors of `read`; Rejection `tooLarge`
+   */
   readWhole(digest: Digest): Promise<Uint8Array>;
-  /** The bytes of a folder of a tree; recently read ones are cached. @throws as `readWhole` */
+  /**
+   * Returns the encoded folder of a tree. Recently read folders are cached.
+   * @throws the errors of `readWhole`
+   */
   readFolder(name: BlobName): Promise<Uint8Array>;
 }
 
-/** Clients keep their copies and are notified when a blob is missing, so `written` is sufficient. */
+/**
+ * The terms on which blobs are stored. `written` suffices, because clients keep their copies and learn when a blob is
+ * missing.
+ */
 const PUT = { keepUntil: NO_RETENTION, acknowledge: 'written' } as const;
 
 interface SmallPut extends HeldBlob {
@@ -43,8 +55,8 @@ interface SmallPut extends HeldBlob {
 }
 
 /**
- * The blobs of the cluster as the Remote Execution API defines them: a blob whose size differs from the digest does not
- * exist.
+ * Returns the blobs of the cluster as the Remote Execution API defines them: a blob whose size differs from its digest
+ * does not exist.
  */
 export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'folders'>): CasStore {
   async function putTogether(blobs: readonly SmallPut[]): Promise<void> {
@@ -62,8 +74,8 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
   });
 
   /**
-   * Clients expect that a blob is either missing or readable. They upload missing ones again, so none has to wait for the
-   * members that have it.
+   * Rethrows the error of a read, and reports an unavailable blob as missing. Clients expect that a blob is either
+   * missing or readable. They upload a missing one again, so no client has to wait for the members that have it.
    * @throws Rejection `notFound` instead of Fault `blobUnavailable`, if this node can accept that upload
    */
   async function rethrowUnavailable(name: BlobName, error: unknown): Promise<never> {
@@ -77,7 +89,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
       .open(toBlobName(digest), range)
       .catch((error: unknown) => rethrowUnavailable(digest, error));
     if (size === digest.size) return stream;
-    await leave(stream);
+    await closeStream(stream);
     throw new Rejection('notFound', `there is no blob ${formatDigest(digest)}: its size differs`);
   }
 
@@ -90,15 +102,19 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
       return (await host.missing(digests, 'written')) as readonly Digest[];
     },
     async put(digest, source, project) {
-      const bytes = exactly(digest, source);
+      const bytes = withExactSize(digest, source);
       const name = toBlobName(digest);
-      if (isEmptyBlob(digest)) for await (const _ of bytes);
-      else if (digest.size > BLOB_LIMITS.shortBytes)
+      if (isEmptyBlob(digest)) {
+        // The empty blob is never stored. Reading the source only checks that it has no bytes.
+        for await (const _ of bytes);
+      } else if (digest.size > BLOB_LIMITS.shortBytes) {
         await host.put(name, bytes, { ...PUT, size: sizeToReserve(digest), project });
-      else await smallPuts.add({ name, bytes: await gather(name, bytes, digest.size), project });
+      } else {
+        await smallPuts.add({ name, bytes: await gather(name, bytes, digest.size), project });
+      }
     },
     async upload(digest, source, project) {
-      const bytes = exactly(digest, source);
+      const bytes = withExactSize(digest, source);
       if (isEmptyBlob(digest)) for await (const _ of bytes);
       // Space is reserved for the bytes that arrive, not for the announced size.
       else await host.put(toBlobName(digest), bytes, { ...PUT, keepUntil: null, size: sizeToReserve(digest), project });
@@ -115,7 +131,10 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
   };
 }
 
-/** @throws Rejection `tooLarge` */
+/**
+ * Returns the number of bytes to reserve for a blob, or null if it is larger than `reservedBytes`.
+ * @throws Rejection `tooLarge`
+ */
 function sizeToReserve({ size }: Digest): number | null {
   const { blobBytes, reservedBytes } = GRPC_LIMITS;
   if (size <= blobBytes) return size <= reservedBytes ? size : null;
@@ -124,12 +143,12 @@ function sizeToReserve({ size }: Digest): number | null {
 }
 
 /** Closes a stream, which would otherwise stay open at the member that sends it. */
-async function leave(stream: AsyncIterable<Uint8Array>): Promise<void> {
+async function closeStream(stream: AsyncIterable<Uint8Array>): Promise<void> {
   for await (const _ of stream) break;
 }
 
 /** @throws Rejection `hashMismatch` when the number of bytes differs from the digest */
-async function* exactly(digest: Digest, source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+async function* withExactSize(digest: Digest, source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   let size = 0;
   for await (const bytes of source) {
     size += bytes.length;
@@ -144,7 +163,7 @@ async function* exactly(digest: Digest, source: AsyncIterable<Uint8Array>): Asyn
   }
 }
 
-/** The name without the size, as the store uses it. */
+/** Returns the name under which the store knows a blob: its digest without the size. */
 export function toBlobName({ function: digestFunction, hash }: Digest): BlobName {
   return { function: digestFunction, hash };
 }
@@ -153,7 +172,10 @@ export async function digestOfBytes(bytes: Uint8Array, digestFunction: DigestFun
   return (await digester(digestFunction))(bytes);
 }
 
-/** Decodes a message that a client has stored as a blob. @throws Rejection `invalidRequest` when it is invalid */
+/**
+ * Decodes a message that a client has stored as a blob.
+ * @throws Rejection `invalidRequest` if the message is invalid
+ */
 export function parseMessage<Schema extends DescMessage>(schema: Schema, bytes: Uint8Array): MessageShape<Schema> {
   try {
     return fromBinary(schema, bytes);

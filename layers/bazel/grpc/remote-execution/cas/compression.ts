@@ -35,7 +35,7 @@ export function decompressStream(
 
 async function* decompressZstd(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   const broken = new AbortController();
-  const noting = async function* (): AsyncGenerator<Uint8Array, void> {
+  const watchedSource = async function* (): AsyncGenerator<Uint8Array, void> {
     try {
       yield* source;
     } catch (error) {
@@ -44,7 +44,7 @@ async function* decompressZstd(source: AsyncIterable<Uint8Array>): AsyncGenerato
     }
   };
   try {
-    yield* through(noting(), createZstdDecompress(DECOMPRESSION));
+    yield* through(watchedSource(), createZstdDecompress(DECOMPRESSION));
   } catch (error) {
     // An error of the source is passed on unchanged.
     broken.signal.throwIfAborted();
@@ -57,9 +57,9 @@ export function compressStream(source: AsyncIterable<Uint8Array>, compression: C
 }
 
 async function* through(source: AsyncIterable<Uint8Array>, transform: Transform): AsyncGenerator<Uint8Array, void> {
-  // `pipeline` reports errors here and on the stream, from which the reader gets them. An error after the reader has
-  // left would otherwise end the process.
+  // An error after the reader has left would end the process if the stream had no listener.
   transform.on('error', () => {});
+  // `pipeline` reports each error on the stream too, from which the reader gets it.
   pipeline(source, transform).catch(() => {});
   try {
     yield* transform as AsyncIterable<Uint8Array>;

@@ -8,7 +8,7 @@ import { PreconditionFailureSchema } from '../../protocol/gen/google/rpc/error_d
 import type { Status } from '../../protocol/gen/google/rpc/status_pb.js';
 import type { CasStore } from './cas-store.ts';
 
-/** The blobs that an action needs and no member has. The client uploads them and retries. */
+/** Reports the blobs that an action needs and no member has. The client uploads them and retries. */
 export class MissingInputs extends Error {
   override readonly name = 'MissingInputs';
   readonly digests: readonly Digest[];
@@ -20,8 +20,8 @@ export class MissingInputs extends Error {
 }
 
 /**
- * The error details: clients expect the type MISSING and subjects of this form, which name the digest function only if
- * the length of the hash does not imply it.
+ * Returns the error details that list the missing blobs. Clients expect the type MISSING and subjects of this form,
+ * which name the digest function only if the length of the hash does not imply it.
  */
 export function missingDetails({ digests }: MissingInputs): Status['details'] {
   const violations = digests.map(({ function: by, hash, size }) => ({
@@ -32,7 +32,7 @@ export function missingDetails({ digests }: MissingInputs): Status['details'] {
 }
 
 /**
- * The missing folders and files of a tree, limited to the number that one response can contain.
+ * Returns the missing folders and files of a tree, limited to the number that one response can contain.
  * @param lacked the hash of a blob that counts as missing even if it exists now
  */
 export async function findMissingInputs(
@@ -62,8 +62,8 @@ export async function findMissingInputs(
         continue;
       }
       const directory = decodeDirectory(bytes, folder.function);
-      for (const { digest } of directory.files) if (isNew(seen, digest)) files.push(digest);
-      for (const { digest } of directory.directories) if (isNew(seen, digest)) next.push(digest);
+      for (const { digest } of directory.files) if (markSeen(seen, digest)) files.push(digest);
+      for (const { digest } of directory.directories) if (markSeen(seen, digest)) next.push(digest);
     }
     missing.push(...(await absentOf(files)));
     level = next;
@@ -71,11 +71,17 @@ export async function findMissingInputs(
   return missing.slice(0, GRPC_LIMITS.missingReported);
 }
 
-function isNew(seen: Set<string>, { hash }: Digest): boolean {
-  return seen.size < seen.add(hash).size;
+/** Adds a blob to `seen`, and returns whether it was new. */
+function markSeen(seen: Set<string>, { hash }: Digest): boolean {
+  if (seen.has(hash)) return false;
+  seen.add(hash);
+  return true;
 }
 
-/** @throws MissingInputs instead of Rejection `notFound` */
+/**
+ * Reads a blob that an action needs.
+ * @throws MissingInputs instead of Rejection `notFound`
+ */
 export async function readNeeded(store: CasStore, digest: Digest): Promise<Uint8Array> {
   const bytes = await store.readWhole(digest).catch(nullIfNotFound);
   if (bytes === null) throw new MissingInputs([digest]);

@@ -2,8 +2,8 @@ import { awaitBucket } from '../../../../../node/platform/object-storage/await-b
 import type { CasStore } from './cas-store.ts';
 
 /**
- * The store for one call, whose reads wait while the cluster's bucket fails. Bazel repeats a refused call only for a few
- * seconds, and it may have no copy of a blob that the cluster has reported as present.
+ * Returns the store for one call, whose reads wait while the cluster's bucket fails. Bazel repeats a refused call only
+ * for a few seconds, and it may have no copy of a blob that the cluster has reported as present.
  */
 export function patientStore(store: CasStore, signal: AbortSignal): CasStore {
   const wait = { signal };
@@ -12,7 +12,7 @@ export function patientStore(store: CasStore, signal: AbortSignal): CasStore {
     read: (digest, range) => awaitBucket(() => store.read(digest, range), wait),
     readWhole: (digest) => awaitBucket(() => store.readWhole(digest), wait),
     readFolder: (name) => awaitBucket(() => store.readFolder(name), wait),
-    // A source can be read only once.
+    // Writes are not repeated, because a source can be read only once.
     put: (digest, source, project) => store.put(digest, source, project),
     upload: (digest, source, project) => store.upload(digest, source, project),
   };

@@ -7,8 +7,8 @@ import type { Upload } from './uploads.ts';
 type Message = Pick<WriteRequest, 'writeOffset' | 'data' | 'finishWrite'>;
 
 /**
- * Receives the messages of one call.
- * @returns the offset at which the client ends; `stored` if the blob was complete before
+ * Passes the messages of one call to an upload.
+ * @returns the offset at which the client ends, or `stored` if the blob was complete before that
  * @throws Rejection `conflict` after an interruption, `invalidRequest`; the errors of the store
  */
 export async function receiveUpload(
@@ -28,8 +28,9 @@ export async function receiveUpload(
 }
 
 /**
- * The first offset of a call counts the bytes of the blob. Later ones add the compressed bytes that the call has sent,
- * as the API requires. Each call is compressed by itself.
+ * Passes the compressed messages of one call to an upload. Each call is compressed by itself. The first offset of a
+ * call counts uncompressed bytes of the blob. Later offsets add the compressed bytes that the call has sent, as the API
+ * requires.
  */
 async function receiveCompressed(
   upload: Upload,
@@ -49,7 +50,7 @@ async function receiveCompressed(
       yield data;
       if (finishWrite) return;
     }
-    // The rest of a compressed block would be reported as invalid data.
+    // The call ended early. Without this error, the decompressor would report its partial block as invalid data.
     throw interrupted(upload);
   };
   const decompressed = async function* (): AsyncGenerator<Uint8Array, void> {
@@ -70,7 +71,11 @@ async function receiveCompressed(
   return call.start + call.sent;
 }
 
-/** @param field the name of the field for error messages @throws Rejection `invalidRequest` */
+/**
+ * Converts an offset or a length of a request to a number.
+ * @param field the name of the field, for error messages
+ * @throws Rejection `invalidRequest`
+ */
 export function offsetOf(value: bigint, field: string): number {
   const offset = Number(value);
   if (Number.isSafeInteger(offset) && offset >= 0) return offset;
@@ -81,7 +86,7 @@ function gap(expected: number): Rejection {
   return new Rejection('invalidRequest', `the upload continues at ${expected}`, { field: 'write_offset' });
 }
 
-/** The next call of the client continues the upload. */
+/** Returns the error for a call that ended before its upload. The client's next call continues the upload. */
 function interrupted({ received }: Upload): Rejection {
   return new Rejection('conflict', `the upload stopped at ${received} bytes`);
 }

@@ -7,7 +7,8 @@ import type { CasStore } from './cas-store.ts';
 const KIB = 1024;
 
 /**
- * Bytes of a chunk. Clients that split blobs themselves receive the average and derive a quarter and four times that.
+ * The sizes of a chunk in bytes. Clients that split blobs themselves receive the average, and derive the minimum as a
+ * quarter of it and the maximum as four times it.
  */
 export const CHUNK = { min: 128 * KIB, average: 512 * KIB, max: 2048 * KIB } as const;
 
@@ -19,6 +20,7 @@ export const CHUNK = { min: 128 * KIB, average: 512 * KIB, max: 2048 * KIB } as 
 const SHORT = { high: 0x0000d917, low: 0x67537000 } as const;
 const LONG = { high: 0x0000d907, low: 0x03537000 } as const;
 
+/** FastCDC's table with a random number of 64 bits for each byte value, as two halves. */
 const GEAR = { high: new Uint32Array(256), low: new Uint32Array(256) } as const;
 for (let byte = 0; byte < 256; byte += 1) {
   const digest = hash('md5', Buffer.alloc(64, byte), 'buffer');
@@ -101,7 +103,9 @@ export async function* cutIntoChunks(source: AsyncIterable<Uint8Array>): AsyncGe
   }
 }
 
-/** The length of the first chunk. The bytes must contain the rest of the blob or at least the maximum chunk length. */
+/**
+ * Returns the length of the first chunk. The bytes must contain the rest of the blob, or at least `CHUNK.max` of it.
+ */
 function firstChunkLength(bytes: Uint8Array): number {
   const end = Math.min(bytes.length, CHUNK.max);
   if (end <= CHUNK.min) return end;

@@ -8,6 +8,7 @@ import type { CasStore } from './cas-store.ts';
 export interface UploadsOptions {
   /** An upload without new data for this long is aborted. */
   readonly idleMs: number;
+  /** The maximum number of uploads in progress, which the projects share. */
   readonly max: number;
 }
 
@@ -25,12 +26,16 @@ export class Uploads {
     this.#options = options;
   }
 
-  /** Null when there is no such upload. */
+  /** Returns the upload in progress with this name, or null if there is none. */
   find(name: string): Upload | null {
     return this.#uploads.get(name) ?? null;
   }
 
-  /** @param project whose share of the uploads it uses @throws Fault `overloaded` */
+  /**
+   * Begins an upload.
+   * @param project the project whose share of the uploads it uses
+   * @throws Fault `overloaded`
+   */
   begin(name: string, digest: Digest, project: string): Upload {
     if (!this.#shares.hasRoom(this.#options.max, [[project, 1]])) {
       throw new Fault('overloaded', 'too many uploads are in progress (grpcUploads)');
@@ -62,7 +67,7 @@ export class Upload {
   #failure: { readonly error: unknown } | null = null;
   readonly #changed = new Condition();
   #done: Promise<void> = Promise.resolve();
-  /** Null while the store is reading. */
+  /** The outcome of the upload, or null while the store is still reading. */
   #ended: Promise<'stored'> | null = null;
 
   constructor(idleMs: number) {
@@ -74,7 +79,10 @@ export class Upload {
     return this.#received;
   }
 
-  /** @param done settles when the store has the whole blob or has failed */
+  /**
+   * Connects the upload to the write that consumes its pieces.
+   * @param done settles when the store has the whole blob or has failed
+   */
   follow(done: Promise<void>): void {
     this.#done = done;
     const ended = done.then(() => 'stored' as const);
@@ -100,20 +108,24 @@ export class Upload {
     const fresh = bytes.subarray(Math.min(this.#received - offset, bytes.length));
     if (fresh.length === 0) return 'taken';
     if (this.#ended !== null) return await this.#ended;
-    // A race with the end of the upload would keep a reaction in memory for each piece.
+    // `follow` settles this promise if the upload ends. Racing each piece against that end would instead keep one
+    // promise reaction in memory per piece.
     const { promise, resolve } = Promise.withResolvers<'taken' | 'stored'>();
     this.#waiting = { bytes: fresh, settle: resolve };
     this.#changed.notify();
     return await promise;
   }
 
-  /** Keeps nothing of what was received. */
+  /** Fails the upload, so that the store discards what it has received. */
   abort(error: unknown): void {
     this.#failure = { error };
     this.#changed.notify();
   }
 
-  /** Resolves once the blob is stored. @throws the error of the store */
+  /**
+   * Marks the end of the blob, and resolves once it is stored.
+   * @throws the error of the store
+   */
   async finish(): Promise<void> {
     this.#finished = true;
     this.#changed.notify();
@@ -130,11 +142,11 @@ export class Upload {
         this.#waiting = null;
         piece.settle('taken');
       } else if (this.#finished) return;
-      else await this.#more();
+      else await this.#waitForChange();
     }
   }
 
-  async #more(): Promise<void> {
+  async #waitForChange(): Promise<void> {
     if ((await withTimeout(this.#changed.next(), this.#idleMs)) === TIMED_OUT) {
       throw new Fault('timedOut', 'the upload was aborted because no data arrived for too long');
     }

@@ -32,8 +32,8 @@ interface ResultDependencies {
 }
 
 /**
- * The response for a final job. A command that failed with an exit code is a successful response, but a job that failed
- * although its command did not, for example because its outputs could not be stored, is an error.
+ * Builds the response for a final job. A command that failed with an exit code gives a successful response. A job that
+ * failed although its command did not, for example because its outputs could not be stored, gives an error.
  */
 export async function buildResponse(
   parts: ResultDependencies,
@@ -58,9 +58,9 @@ export async function buildResponse(
 }
 
 /**
- * Why an action with an image cannot be started for now; null if it can, or has not been tried twice. The cluster keeps
- * trying for about an hour, as for any job, but the name of the registry may be wrong, and a build would wait without
- * saying anything.
+ * Returns why an action with an image cannot be started for now, or null if it can or has not been tried twice. The
+ * cluster keeps trying for about an hour, as for any job. But the name of the registry may be wrong, and a build would
+ * then wait without saying anything.
  */
 export function whyCannotStart({ spec, waitsFor, attempts }: JobView): string | null {
   const last = attempts.at(-1);
@@ -68,12 +68,17 @@ export function whyCannotStart({ spec, waitsFor, attempts }: JobView): string | 
   return isRefused && spec.image !== undefined ? last.reason : null;
 }
 
-/** A result with the exit code 0 and no outputs would look like a success that produced nothing. */
+/**
+ * Returns whether a job failed although its command succeeded. Its result would look like a success without outputs.
+ */
 function isIncomplete({ state, exitCode }: JobView): boolean {
   return state === 'failed' && exitCode === 0;
 }
 
-/** Clients retry UNAVAILABLE and CANCELLED, but not FAILED_PRECONDITION without details. */
+/**
+ * Returns the gRPC status for a final job. Clients retry UNAVAILABLE and CANCELLED, but not FAILED_PRECONDITION without
+ * details.
+ */
 function statusOfEnd(job: JobView, ran: boolean): StatusCode {
   switch (job.state) {
     case 'succeeded':
@@ -89,7 +94,7 @@ function statusOfEnd(job: JobView, ran: boolean): StatusCode {
   }
 }
 
-/** The result of the last attempt of a job. */
+/** Builds the result of the last attempt of a job. */
 async function buildResult(
   { store, core }: ResultDependencies,
   { command, digest }: Pick<KnownAction, 'command' | 'digest'>,
@@ -116,7 +121,7 @@ async function buildResult(
   return result;
 }
 
-/** As in shells: 128 plus the signal number. */
+/** Returns the exit code as a shell reports it: 128 plus the signal's number for a command that a signal ended. */
 function shellExitCode({ exitCode, signal }: AttemptView): number {
   if (exitCode !== null) return exitCode;
   const number = signal === null ? undefined : constants.signals[signal as NodeJS.Signals];

@@ -51,7 +51,7 @@ type Operations = AsyncGenerator<MessageInitShape<typeof OperationSchema>, void>
 
 interface Followed extends SharedJob {
   readonly digest: Digest;
-  /** Null when the action has not been read yet. */
+  /** The action of the job, or null if it has not been read yet. */
   readonly action: KnownAction | null;
 }
 
@@ -87,19 +87,26 @@ export class Executions {
     yield* this.#follow({ id, job, digest, action }, call);
   }
 
-  /** Follows an existing operation, whichever node it was started on. @throws Rejection `notFound` */
+  /**
+   * Follows an existing operation, whichever node it was started on.
+   * @throws Rejection `notFound`
+   */
   async *wait(id: JobId, call: Call): Operations {
     const job = await this.#dependencies.core.job(id);
     const digest = actionOfJob(job);
+    // The client can follow the job without a hold, which is refused if the job has just ended or is not shared.
     if (!isFinalView(job)) await this.#dependencies.holds.take(call.identity, id).catch(() => {});
     yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null }, call);
   }
 
-  /** The current state of an operation. @throws Rejection `notFound` */
+  /**
+   * Returns the current state of an operation.
+   * @throws Rejection `notFound`
+   */
   async get(id: JobId, reader: Identity): Promise<MessageInitShape<typeof OperationSchema>> {
     const { core } = this.#dependencies;
     const job = await core.job(id);
-    // A final job never changes.
+    // A final job never changes, so `changedJob` returns at once and needs no real signal.
     const followed = isFinalView(job) ? await core.changedJob(id, null, new AbortController().signal) : null;
     return operationOfJob(job, actionOfJob(job), followed && (await this.#respond(followed, null, reader)));
   }
@@ -139,7 +146,7 @@ export class Executions {
         }
         const failure = whyCannotStart(job);
         if (failure !== null) {
-          // Under a name of its own: the operation of the job has not ended.
+          // The failure is reported under a new operation name, because the operation of the job has not ended.
           return yield endedOperation(digest, failedResponse(new CallStatus(status.UNAVAILABLE, failure)));
         }
         if (reported === stageOf(state)) continue;
@@ -182,12 +189,13 @@ export class Executions {
   }
 }
 
-/** Null when the client sends no metadata or it is invalid. */
+/** Decodes the metadata of a request. Returns null if the client sent none or it is invalid. */
 function readRequestMetadata(header: string | Buffer | undefined): RequestMetadata | null {
   if (header === undefined || typeof header === 'string') return null;
   try {
     return fromBinary(RequestMetadataSchema, header);
   } catch {
+    // The metadata only names and labels the job, so the action runs without it.
     return null;
   }
 }

@@ -16,8 +16,8 @@ export interface HoldsDependencies {
  */
 export class Holds {
   readonly #dependencies: HoldsDependencies;
-  /** Timers for the holds of disconnected clients. */
-  readonly #left = new Map<JobId, NodeJS.Timeout[]>();
+  /** The timers that will release the holds of disconnected clients, by job. */
+  readonly #releaseTimers = new Map<JobId, NodeJS.Timeout[]>();
 
   constructor(dependencies: HoldsDependencies) {
     this.#dependencies = dependencies;
@@ -28,19 +28,19 @@ export class Holds {
    * @throws Rejection `alreadyFinal`, `wrongState` when the job is not shared
    */
   async take(identity: Identity, id: JobId): Promise<void> {
-    const timers = this.#left.get(id);
+    const timers = this.#releaseTimers.get(id);
     const timer = timers?.pop();
-    if (timers?.length === 0) this.#left.delete(id);
+    if (timers?.length === 0) this.#releaseTimers.delete(id);
     if (timer === undefined) await this.#dependencies.core.addWaiter(identity, id);
     else clearTimeout(timer);
   }
 
-  /** Call this when a client disconnects before the action has ended. */
+  /** Releases a hold after the grace period. Call this when a client disconnects before the action has ended. */
   leave(identity: Identity, id: JobId): void {
-    const timers = this.#left.get(id) ?? [];
+    const timers = this.#releaseTimers.get(id) ?? [];
     const timer = setTimeout(() => {
       timers.splice(timers.indexOf(timer), 1);
-      if (timers.length === 0) this.#left.delete(id);
+      if (timers.length === 0) this.#releaseTimers.delete(id);
       this.#dependencies.core.removeWaiter(identity, id).catch((err: unknown) => {
         this.#dependencies.logger.info(
           { err, job: id },
@@ -49,6 +49,6 @@ export class Holds {
       });
     }, this.#dependencies.graceMs);
     timers.push(timer);
-    this.#left.set(id, timers);
+    this.#releaseTimers.set(id, timers);
   }
 }

@@ -26,7 +26,7 @@ type Details = Pick<ExecuteOperationMetadata, 'stage' | 'stdoutStreamName' | 'st
 
 const NAME = /^operations\/([^/]+)$/;
 
-/** The operation name of a job, which is the same on every node. */
+/** Returns the operation name of a job, which is the same on every node. */
 function operationName(id: string): string {
   return `operations/${id}`;
 }
@@ -50,18 +50,21 @@ export function stageOf(state: JobState): Stage {
   return state === 'waiting' || state === 'queued' ? Stage.QUEUED : Stage.EXECUTING;
 }
 
-/** The operation of an action that ended without a job. */
+/** Returns a finished operation under a new name, for a response that is not the result of a job. */
 export function endedOperation(action: Digest, response: ExecuteResponse): Operation {
   return operationOf(operationName(randomUUID()), action, { stage: Stage.COMPLETED }, response);
 }
 
-/** The current state of a job as an operation. @param response null while the job is not final */
+/**
+ * Returns the current state of a job as an operation.
+ * @param response null while the job is not final
+ */
 export function operationOfJob(job: JobView, action: Digest, response: ExecuteResponse | null): Operation {
   const metadata = { stage: stageOf(job.state), ...streamsOf(job) };
   return operationOf(operationName(job.id), action, metadata, response);
 }
 
-/** The output streams of the last attempt, if there is one. */
+/** Returns the names of the output streams of the last attempt, if there is one. */
 function streamsOf({ id, attempts }: JobView): Partial<Details> {
   const attempt = attempts.at(-1)?.attempt;
   if (attempt === undefined) return {};
@@ -90,8 +93,8 @@ export function cachedResponse(result: ActionResult): ExecuteResponse {
 }
 
 /**
- * The response for an action that could not run. Clients expect the reason in the response and treat an operation's
- * `error` as fatal.
+ * Returns the response for an action that could not run. Clients expect the reason in the response, and treat an
+ * operation's `error` as fatal.
  */
 export function failedResponse(error: unknown): ExecuteResponse {
   if (error instanceof MissingInputs) {

@@ -26,10 +26,10 @@ interface OutputFolder {
 }
 
 interface DeclaredOutputs {
-  /** Relative to the working directory. */
+  /** The declared paths, relative to the working directory. */
   readonly paths: readonly string[];
   readonly workingDirectory: string;
-  /** That of the action. */
+  /** The project of the action. */
   readonly project: string;
 }
 
@@ -37,8 +37,8 @@ interface DeclaredOutputs {
 const TREE = { root: 1, children: 2 } as const;
 
 /**
- * The existing outputs of an action in the form of an ActionResult. Symbolic links are listed in both fields, for
- * clients of any version.
+ * Returns the existing outputs of an action in the form of an ActionResult. Symbolic links are listed in both the old
+ * and the new field, for clients of any version.
  */
 export async function outputFilesOf(
   store: CasStore,
@@ -67,7 +67,10 @@ export async function outputFilesOf(
   return { ...found, outputDirectories };
 }
 
-/** Finds entries by paths as `join` returns them. Each folder is read once: it may contain thousands of outputs. */
+/**
+ * Returns a function that finds an entry of a tree by a path in the form that `join` returns. Each folder is read only
+ * once, because it may contain thousands of outputs.
+ */
 function finderIn(store: CasStore, root: BlobName): (path: string) => Promise<Entry | undefined> {
   const folders = new Map<string, ReadonlyMap<string, Entry>>();
   return async (path) => {

@@ -12,6 +12,7 @@ import { readDigest } from '../../translation/digests.ts';
 import { type CasStore, parseMessage } from '../cas/cas-store.ts';
 import { readNeeded } from '../cas/missing-inputs.ts';
 
+/** An action with the messages that it refers to, as read from the store. */
 export interface KnownAction {
   readonly digest: Digest;
   readonly action: Action;
@@ -29,9 +30,9 @@ export async function readAction(store: CasStore, digest: Digest): Promise<Known
 }
 
 /**
- * The arguments of a command, with the path of its program if that is a name without a slash. With a PATH among the
- * variables of the command, such a name is searched there. Without one, clients before version 2.3 of the API expect it
- * in the input root.
+ * Returns the arguments of a command, with the program's name replaced by its path if the input root contains it. This
+ * applies only to a name without a slash in a command without a PATH, because clients before version 2.3 of the API
+ * expect such a program in the input root. With a PATH, the name is searched there.
  */
 export async function resolveArguments(
   store: Pick<CasStore, 'readFolder'>,
