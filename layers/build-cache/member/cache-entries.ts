@@ -30,7 +30,7 @@ export interface Entry {
 
 export interface NewEntry {
   readonly content: AsyncIterable<Uint8Array>;
-  /** The announced size in bytes; null when it is not known. */
+  /** The announced size in bytes, or null if it is not known. */
   readonly size: number | null;
   readonly headers: Headers;
 }
@@ -39,8 +39,8 @@ export interface NewEntry {
 const storedEntry = z.object({ digest: z.string(), headers: z.record(z.string(), z.string()) });
 
 /**
- * The entries of all projects. The content of an entry is a blob, and the table of results has its digest. Either can be
- * evicted or lost at any time, and the entry is then missing.
+ * The entries of all projects. The content of an entry is a blob, and the table of results has its digest. Either can
+ * be evicted or lost at any time, and the entry is then missing.
  */
 export class CacheEntries {
   readonly #dependencies: CacheEntriesDependencies;
@@ -91,7 +91,10 @@ export class CacheEntries {
     return missing.length === 0 ? { digest, headers: stored.data.headers } : null;
   }
 
-  /** The store finds damage only at the end of a blob, and an answer that has begun can no longer become a miss. */
+  /**
+   * Opens a blob after reading it once to verify it. The store finds damage only at the end of a blob, and an answer
+   * that has begun can no longer become a miss.
+   */
   async #openVerified(digest: Digest, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>> {
     const { blobs } = this.#dependencies;
     const { stream } = await blobs.open(digest);
@@ -100,7 +103,10 @@ export class CacheEntries {
     return holdBackLastChunk((await blobs.open(digest)).stream);
   }
 
-  /** After an error, most clients stop using the cache for the rest of their build. A miss costs only one task. */
+  /**
+   * Turns a fault or a rejection into a miss. After an error, most clients stop using the cache for the rest of their
+   * build, whereas a miss costs only one task.
+   */
   async #orMiss<Found>(reading: Promise<Found>): Promise<Found | null> {
     try {
       return await reading;
@@ -112,7 +118,10 @@ export class CacheEntries {
   }
 }
 
-/** Neither a project nor a key contains white space, so no two entries have the same text, and no Bazel action has it. */
+/**
+ * Returns the key of an entry in the table of results. Neither a project nor a key contains white space, so no two
+ * entries hash the same text, and no Bazel action does.
+ */
 function resultKey({ project, section, key }: EntryName): string {
   return hash('sha256', `${project}\nhttp ${section} ${key}`);
 }

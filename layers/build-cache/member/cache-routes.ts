@@ -41,10 +41,12 @@ const TURBOREPO = {
 } as const;
 const NX_KEY = /(^|\/)v1\/cache\/[^/]+$/;
 
-/** Nx accepts no other status. */
+/** The answer to a successful write. Nx accepts no other status than 200. */
 const DONE: Answer = { kind: 'empty', status: 200, headers: { 'content-length': '0' } };
 
-/** The routes below `/cache/PROJECT/`. Keys and contents are opaque, so any client that uses GET and PUT works. */
+/**
+ * Returns the routes below `/cache/PROJECT/`. Keys and contents are opaque, so any client that uses GET and PUT works.
+ */
 export function cacheRoutes(context: CacheContext): readonly Route[] {
   return [
     route(context, { method: 'GET', scope: 'blobs:read' }, getEntry),
@@ -79,7 +81,10 @@ function route(context: CacheContext, { method, scope }: { method: Method; scope
   return { ...bound, protocol };
 }
 
-/** A cluster of an earlier level does not know which jobs are protected, so none of its jobs counts as protected. */
+/**
+ * Returns the section of the cache for a caller. A cluster of an earlier level does not know which jobs are protected,
+ * so none of its jobs counts as protected.
+ */
 async function sectionOf({ core }: CacheContext, { principal, isUnprotectedJob }: Identity): Promise<CacheSection> {
   if (principal.job === undefined) return 'protected';
   const knowsRefs = await core.state.read('stale', (state) => clusterHas(state, 'protectedRefs'));
@@ -133,13 +138,16 @@ function lacksRoom(error: unknown): error is Error {
   return isBucketFault(error);
 }
 
-/** Turborepo reports its hits and misses, which the metrics already have. */
+/** Accepts and discards Turborepo's reports of its hits and misses, which the metrics already count. */
 async function dropEvents(_context: CacheContext, { key }: EntryName): Promise<Answer> {
   if (TURBOREPO.events.test(key)) return DONE;
   throw new Rejection('notFound', 'the build cache stores entries only with PUT');
 }
 
-/** Before each PUT, sccache asks whether the folder exists. Keys have no folders, so every folder does. */
+/**
+ * Answers PROPFIND, with which sccache asks before each PUT whether the folder exists. The cache has no real folders,
+ * so every folder is reported as existing.
+ */
 async function describeFolder(_context: CacheContext, { key }: EntryName, { raw }: Request): Promise<Answer> {
   if (key !== '' && !key.endsWith('/')) throw new Rejection('notSupported', 'PROPFIND is supported only for folders');
   const href = (raw.url ?? '').replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
@@ -173,7 +181,10 @@ function miss(): Rejection {
   return new Rejection('notFound', 'the build cache has no such entry');
 }
 
-/** Gradle knows only basic authentication. */
+/**
+ * How the cache reads tokens and reports errors. A token may be a password, because Gradle knows only basic
+ * authentication.
+ */
 const protocol: RouteProtocol = {
   tokenOf: readTokenOrPassword,
   errorAnswer(_error, problem) {

@@ -3,9 +3,12 @@ import { Rejection } from '../../../src/base/errors.ts';
 const KIB = 1024;
 
 export const CACHE_LIMITS = {
-  /** The content of one entry. It is verified before its first byte is sent, and clients wait only seconds for that. */
+  /**
+   * The maximum size of an entry's content. It is verified before its first byte is sent, and clients wait only seconds
+   * for that.
+   */
   cacheEntryBytes: 1024 * 1024 * KIB,
-  /** The headers that are stored with an entry. */
+  /** The maximum size of the headers that are stored with an entry. */
   cacheHeaderBytes: KIB,
   /** Content up to this size stays in memory between its verification and the answer. Larger content is read twice. */
   heldBytes: 1024 * KIB,

@@ -1,6 +1,8 @@
 import { Counter, type Registry } from 'prom-client';
 
-/** Recognizes a client by its User-Agent, followed by a space and the key. Nx and sccache send no name. */
+/**
+ * The patterns that recognize a client by its User-Agent, followed by a space and the key. Nx and sccache send no name.
+ */
 const CLIENTS = {
   gradle: /^Gradle\//,
   ccache: /^ccache\//,

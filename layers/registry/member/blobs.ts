@@ -7,10 +7,10 @@ import { RegistryError } from './registry-error.ts';
 import type { RegistryContext, RegistryRequest } from './registry-request.ts';
 import { findUser, hasBlob, uploadName } from './repository.ts';
 
-/** How long a blob is kept that no manifest lists. */
+/** How long an uploaded blob is kept while no manifest lists it. */
 const UPLOADED_TTL_MS = 24 * 60 * 60 * 1000;
 
-/** Reads a blob, which is possible only through a repository that has it. */
+/** Serves a blob, which is possible only through a repository that has it. */
 export async function getBlob(
   context: RegistryContext,
   repository: Repository,
@@ -30,7 +30,7 @@ export async function getBlob(
   throw unknownBlob();
 }
 
-/** Adds a blob to the repository that was just stored. */
+/** Adds a blob that was just stored to the repository. */
 export async function nameBlob(
   { core }: RegistryContext,
   repository: Repository,
@@ -52,12 +52,12 @@ export async function deleteBlob(
   digest: string,
   { identity }: RegistryRequest,
 ): Promise<Answer> {
-  const user = await core.state.read('linearizable', (state) => {
+  const manifest = await core.state.read('linearizable', (state) => {
     if (!hasBlob(state, repository, digest)) throw unknownBlob();
     return findUser(state, repository, digest)?.digest;
   });
-  if (user !== undefined) {
-    throw new RegistryError('UNSUPPORTED', `delete the manifest ${user} first, which references this blob`, {
+  if (manifest !== undefined) {
+    throw new RegistryError('UNSUPPORTED', `delete the manifest ${manifest} first, which references this blob`, {
       status: 405,
     });
   }

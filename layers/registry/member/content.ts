@@ -26,7 +26,10 @@ export async function contentAnswer(
   return { ...answer, headers: { ...answer.headers, ...headers } };
 }
 
-/** A range that ends before it begins is ignored elsewhere; tests of registries expect a refusal. */
+/**
+ * Refuses a range that ends before it begins. Other routes ignore such a range, but tests of registries expect a
+ * refusal.
+ */
 function checkRange(range: string | undefined, size: number): void {
   const [, start, end] = /^bytes=(\d+)-(\d+)$/.exec(range ?? '') ?? [];
   if (start === undefined || Number(end) >= Number(start)) return;
@@ -34,8 +37,9 @@ function checkRange(range: string | undefined, size: number): void {
 }
 
 /**
- * Finds something under a digest, which never changes: what this node knows already is enough, also while the cluster
- * has no leader. Only what it does not know may have been pushed to another node a moment ago.
+ * Looks up something by its digest, or returns null. What a digest names never changes, so a hit in this node's own
+ * state is enough, even while the cluster has no leader. Only a miss needs a linearizable read, because the content may
+ * have been pushed to another node a moment ago.
  */
 export async function findByDigest<Found>(
   { core }: Pick<RegistryContext, 'core'>,

@@ -24,7 +24,7 @@ import { parsePath, type RegistryPath } from './registry-path.ts';
 import type { RegistryContext, RegistryDependencies, RegistryRequest } from './registry-request.ts';
 import { appendToUpload, beginUpload, cancelUpload, finishUpload, uploadStatus } from './uploads.ts';
 
-/** HEAD is served as GET. */
+/** The scope that each method needs. HEAD is served as GET. */
 const SCOPES = {
   GET: 'blobs:read',
   POST: 'blobs:write',
@@ -34,17 +34,20 @@ const SCOPES = {
 } as const satisfies Partial<Record<Method, Scope>>;
 type Verb = keyof typeof SCOPES;
 
-/** Names of repositories contain slashes, so the router only sees that a path belongs to the registry. */
+/** The whole path is one parameter, because the names of repositories contain slashes. `parsePath` takes it apart. */
 const params = z.object({ '*': z.string() });
 const query = z.record(z.string(), z.union([z.string(), z.array(z.string())]));
 const summary = 'Serve the OCI distribution specification';
 
-/** Older clients look for it before they log in. */
+/** The header that older clients look for before they log in. */
 const VERSION_HEADER = { 'docker-distribution-api-version': 'registry/2.0' } as const;
 
 const LOGIN_HINT = 'log in with any user name, and a token of the cluster as the password';
 
-/** The OCI distribution specification, version 1.1: every node is a registry of the cluster's images. */
+/**
+ * Returns the routes of the OCI distribution specification 1.1, with which every node is a registry of the cluster's
+ * images.
+ */
 export function httpRoutes(dependencies: RegistryDependencies): readonly Route[] {
   const context = { ...dependencies, uses: new NameUses(dependencies.core.state, dependencies.logger) };
   const ping = endpoint({ method: 'GET', path: '/v2/', scope: 'anyToken', summary, query, responses: {} });
@@ -120,8 +123,9 @@ async function serve(
 }
 
 /**
- * Refuses a push at its first request and not at its last one, the manifest. Members of earlier versions know neither
- * the names of images nor digests by SHA-512, so nothing may be stored there.
+ * Throws unless the caller may change the repository, so that a push is refused at its first request and not at its
+ * last one, the manifest. Nothing may be stored while the cluster's level allows earlier versions, which know neither
+ * the names of images nor digests by SHA-512.
  */
 async function expectMayChange(
   { core }: RegistryContext,

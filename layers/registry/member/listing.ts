@@ -9,11 +9,11 @@ import { RegistryError } from './registry-error.ts';
 import { type RegistryContext, type RegistryQuery, type RegistryRequest, queryValue } from './registry-request.ts';
 import { referrersOf, repositoriesOf, tagsOf } from './repository.ts';
 
-/** Many clients do not continue a list, so a page is long. */
+/** Pages are long, because many clients read only the first page of a list. */
 const ITEMS_PER_PAGE = 10_000;
 
 const REFERRERS_PER_PAGE = 100;
-/** Of the manifests that are read for one page, since their annotations are part of it. */
+/** The total size of manifests at which a page of referrers ends. A page contains their annotations. */
 const REFERRER_BYTES_PER_PAGE = LIMITS.manifestBytes;
 
 export async function listTags(
@@ -30,7 +30,9 @@ export async function listTags(
   return { kind: 'json', status: 200, body: { name: repository.name, tags }, headers };
 }
 
-/** Lists the names of all repositories. It is not in the specification, but many clients know it from Docker. */
+/**
+ * Lists the names of all repositories. This endpoint is not in the specification, but many clients know it from Docker.
+ */
 export async function listRepositories({ core }: RegistryContext, query: RegistryQuery): Promise<Answer> {
   const { items: repositories, headers } = selectPage(
     await core.state.read('linearizable', repositoriesOf),
@@ -40,7 +42,7 @@ export async function listRepositories({ core }: RegistryContext, query: Registr
   return { kind: 'json', status: 200, body: { repositories }, headers };
 }
 
-/** Those after `last`, at most `n`, with the header that names the next page. */
+/** Returns at most `n` items after `last`, as the query specifies them, and the header that links to the next page. */
 function selectPage(
   all: ReadonlySet<string>,
   query: RegistryQuery,
@@ -75,20 +77,20 @@ export async function listReferrers(
   const last = queryValue(query, 'last') ?? '';
   const found = await context.core.state.read('linearizable', (state) =>
     findReferrers(state, repository, digest).filter(
-      (one) => one.digest > last && (type === null || one.attributes['artifactType'] === type),
+      (referrer) => referrer.digest > last && (type === null || referrer.attributes['artifactType'] === type),
     ),
   );
   const manifests: unknown[] = [];
   let bytes = 0;
   let next: string | null = null;
-  for (const [at, one] of found.entries()) {
-    const read = await readWhole(context, one.digest);
+  for (const [at, referrer] of found.entries()) {
+    const read = await readWhole(context, referrer.digest);
     if (read !== null) {
-      manifests.push(toDescriptor(one, read));
+      manifests.push(toDescriptor(referrer, read));
       bytes += read.length;
     }
     if (at + 1 === found.length || (at + 1 < REFERRERS_PER_PAGE && bytes < REFERRER_BYTES_PER_PAGE)) continue;
-    next = one.digest;
+    next = referrer.digest;
     break;
   }
   const filter: Record<string, string> = type === null ? {} : { artifactType: type };
@@ -117,7 +119,7 @@ function toDescriptor({ digest, attributes }: ContentName, bytes: Uint8Array): u
   };
 }
 
-/** Null when no member has the blob any longer. */
+/** Reads a blob into memory. Returns null if no member has it any longer. */
 async function readWhole({ blobs }: RegistryContext, digest: string): Promise<Uint8Array | null> {
   const name = parseName(digest);
   if ((await blobs.stat(name)) === null) return null;

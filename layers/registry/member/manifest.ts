@@ -23,12 +23,13 @@ export interface ManifestSummary {
   /** The manifests of an index, which must be in the repository. */
   readonly manifests: readonly string[];
   readonly subject: string | null;
-  /** By which clients filter the manifests that refer to a subject. */
+  /** The type by which clients filter the manifests that refer to a subject. */
   readonly artifactType: string | null;
 }
 
 /**
- * @param contentType without its parameters; null when the client named none
+ * Validates a pushed manifest, and returns the fields that the registry uses.
+ * @param contentType the Content-Type without its parameters, or null if the client named none
  * @throws RegistryError
  */
 export function summarizeManifest(bytes: Uint8Array, contentType: string | null): ManifestSummary {
@@ -65,7 +66,10 @@ function partsOf(manifest: Manifest): Readonly<Record<'files' | 'manifests', rea
   return isCache ? { files: listed, manifests: [] } : { files: [], manifests: listed };
 }
 
-/** Stricter than `parseManifest`, which also reads manifests that earlier versions stored and those of other registries. */
+/**
+ * The checks that a pushed manifest must pass besides those of `parseManifest`. That function is more lenient, because
+ * it also reads manifests that earlier versions stored and those of other registries.
+ */
 const pushed = z.object({
   artifactType: text.nullable(),
   config: z.object({ mediaType: text.nullish() }).nullish(),

@@ -17,9 +17,9 @@ import { parseTag } from './registry-path.ts';
 import { type RegistryContext, type RegistryRequest, queryValues } from './registry-request.ts';
 import { findManifest, hasBlob, type ManifestAttributes, uploadName } from './repository.ts';
 
-/** Clients rely on 4 MiB, and do not read larger ones. */
+/** The maximum size of a manifest. Clients rely on 4 MiB being accepted, and do not read larger manifests. */
 const MANIFEST_BYTES = { name: 'manifestBytes', value: LIMITS.manifestBytes } as const;
-/** The state has a copy of the list of blobs for each tag. */
+/** The number of tags that one request may set. The state has a copy of the list of blobs for each tag. */
 const TAGS_AT_ONCE = 20;
 /** The number of blobs whose sizes are queried concurrently. */
 const CONCURRENT_STATS = 16;
@@ -84,10 +84,13 @@ export async function putManifest(
     attributes,
     ttlMs: null,
   } as const;
-  const set = [digest, ...new Set(tags)].map((one): NewName => ({ ...nameOfImage(repository, one), ...named }));
+  const set = [digest, ...new Set(tags)].map((tagOrDigest): NewName => ({
+    ...nameOfImage(repository, tagOrDigest),
+    ...named,
+  }));
   // The manifest keeps its blobs from now on.
   const deleted = content.uploads;
-  const needed = manifest.manifests.map((one) => nameOfImage(repository, one));
+  const needed = manifest.manifests.map((child) => nameOfImage(repository, child));
   await core.state.propose(request.identity, { kind: 'changeNames', set, deleted, needed, owner: null }, () => null);
   const headers: Headers = {
     location: `/v2/${repository.name}/manifests/${digest}`,
@@ -101,9 +104,9 @@ export async function putManifest(
 interface ManifestContent extends Pick<NewName, 'parts' | 'attributes'> {
   /** The parts that are not manifests. */
   readonly files: readonly string[];
-  /** Of the manifests of an index, with their blobs. */
+  /** The total size of the manifests that an index lists, including their blobs. */
   readonly childBytes: number;
-  /** The names of those of its blobs that no manifest listed before. */
+  /** The upload names of those of the manifest's blobs that no manifest listed before. */
   readonly uploads: readonly NameReference[];
 }
 
@@ -133,15 +136,15 @@ function contentOf(state: ClusterState, repository: Repository, manifest: Manife
   return { parts, files, childBytes, attributes: { ...attributes }, uploads };
 }
 
-/** Blobs that exist stay at least until the manifest is named. */
+/** Throws unless all blobs exist. The check also keeps them at least until the manifest is named. */
 async function expectBlobs({ blobs }: RegistryContext, digests: readonly string[]): Promise<void> {
   const missing = digests.length === 0 ? [] : await blobs.missing(digests.map(parseName));
-  // This throws if an unreachable member may have it.
+  // `stat` throws if an unreachable member may have the blob, which is then not reported as missing.
   if (missing[0] !== undefined) await blobs.stat(missing[0]);
   refuseMissing(missing.map(formatName));
 }
 
-/** The sizes in a manifest are only what its client declares. */
+/** Returns the total stored size of the blobs. The sizes in a manifest are only what its client declares. */
 async function measureBlobs({ blobs }: RegistryContext, digests: readonly string[]): Promise<number> {
   const sizeOf = async (digest: string): Promise<number> => {
     const found = await blobs.stat(parseName(digest));

@@ -8,7 +8,10 @@ import { RegistryError } from './registry-error.ts';
 import type { RegistryPath } from './registry-path.ts';
 import type { RegistryContext, RegistryRequest } from './registry-request.ts';
 
-/** Serves images of other registries, as `docker.io/library/debian`, if this node mirrors them. They are only read here. */
+/**
+ * Serves the images of other registries, such as `docker.io/library/debian`, if this node mirrors them. They are
+ * read-only.
+ */
 export async function serveMirrored(
   context: RegistryContext,
   method: string,
@@ -45,7 +48,10 @@ export async function serveMirrored(
   throw new RegistryError('UNSUPPORTED', `only manifests and blobs of ${registry} are served`, { status: 404 });
 }
 
-/** A layer that takes long is passed on while it arrives, because clients wait only briefly for an answer to begin. */
+/**
+ * Returns the answer for a mirrored blob, or null if it has just been removed. A layer whose download takes long is
+ * passed on while it arrives, because clients wait only briefly for an answer to begin.
+ */
 async function blobAnswer(
   context: RegistryContext,
   repository: MirroredRepository,
@@ -74,7 +80,7 @@ async function blobAnswer(
   return { kind: 'stream', status: 200, headers, pieces: await mirror.openArrival(arrival) };
 }
 
-/** Clients of registries decide by their codes. */
+/** Converts the rejection `notFound` to the given code of the specification, because clients act on these codes. */
 async function orUnknown<Result>(
   code: 'MANIFEST_UNKNOWN' | 'BLOB_UNKNOWN',
   work: () => Promise<Result>,

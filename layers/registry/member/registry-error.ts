@@ -20,7 +20,7 @@ const CODES = {
 type ErrorCode = keyof typeof CODES;
 
 export interface RegistryErrorOptions {
-  /** Instead of the usual one of the code. */
+  /** Replaces the usual HTTP status of the code. */
   readonly status?: number;
   readonly headers?: Headers;
   readonly detail?: unknown;
@@ -36,7 +36,7 @@ export class RegistryError extends Rejection {
   }
 }
 
-/** For errors that other parts of the node throw. */
+/** Returns the answer of the registry for an error that another part of the node has thrown. */
 export function toErrorAnswer({ status, code, detail }: Problem): ErrorAnswer {
   switch (code) {
     case 'hashMismatch':
@@ -50,7 +50,7 @@ export function toErrorAnswer({ status, code, detail }: Problem): ErrorAnswer {
 
 const CODE_OF_STATUS: Readonly<Record<number, string>> = { 401: 'UNAUTHORIZED', 403: 'DENIED', 429: 'TOOMANYREQUESTS' };
 
-/** The specification has codes only for errors of the client. */
+/** Returns an error code for any other status. The specification has codes only for errors of the client. */
 function codeOfOther(status: number): string {
   if (status < 500) return 'UNSUPPORTED';
   return status === 503 ? 'UNAVAILABLE' : 'UNKNOWN';

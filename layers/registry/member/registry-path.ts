@@ -12,17 +12,21 @@ export type RegistryPath = { readonly repository: Repository } & (
 
 /** Clients limit the host and the name together to 255 characters. */
 const NAME_MAX_LENGTH = 255;
-/** The first part is a project. */
+/** The maximum length of the first part of a name, which is the project. */
 const PROJECT_MAX_LENGTH = 128;
 const PART = String.raw`[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*`;
-/** The first part may be the address of another registry, with its port. */
+/** Matches the name of a repository. Its first part may be the address of another registry, with its port. */
 const NAME = new RegExp(`^(?:${PART}:[0-9]{1,5}/)?${PART}(?:/${PART})*$`);
 const TAG = /^[a-zA-Z0-9_][a-zA-Z0-9._-]{0,127}$/;
 const DIGEST = /^[a-z0-9]+(?:[+._-][a-z0-9]+)*:[a-zA-Z0-9=_-]+$/;
 const DIGEST_MAX_LENGTH = 256;
 const FUNCTIONS = ['sha256', 'sha512'] as const satisfies readonly DigestFunction[];
 
-/** @param path decoded, without `/v2/` @throws RegistryError also for paths that the specification does not have */
+/**
+ * Parses the path of a request.
+ * @param path the decoded path without `/v2/`
+ * @throws RegistryError also for paths that the specification does not have
+ */
 export function parsePath(path: string): RegistryPath {
   // The name of a repository may itself contain parts such as `blobs`, so the path is read from its end.
   const upload = /^(.*)\/blobs\/uploads\/([^/]*)$/s.exec(path);
@@ -69,29 +73,32 @@ export function parseTag(tag: string): string {
   );
 }
 
-/** A digest by any function. */
+/** Checks the form of a digest with any hash function, and returns the digest. */
 export function parseDigest(digest: string): string {
   const [name, hash = ''] = digest.split(':');
-  const known = FUNCTIONS.find((one) => one === name);
+  const known = FUNCTIONS.find((candidate) => candidate === name);
   const isValid = digest.length <= DIGEST_MAX_LENGTH && DIGEST.test(digest);
   if (isValid && (known === undefined || isHash(known, hash))) return digest;
   throw new RegistryError('DIGEST_INVALID', 'a digest must be ALGORITHM:HASH, such as sha256:… in lower-case hex');
 }
 
-/** A digest of content that this registry can have. */
+/** Checks that a digest uses a hash function with which this registry can store content, and returns the digest. */
 export function parseOwnDigest(digest: string): string {
   parseFunction(parseDigest(digest).split(':', 1)[0] ?? '');
   return digest;
 }
 
-/** @returns the name of a hash function that both the registry and Node.js know */
+/** Checks that a hash function is one that both the registry and Node.js know, and returns its name. */
 export function parseFunction(name: string): DigestFunction {
-  const found = FUNCTIONS.find((one) => one === name);
+  const found = FUNCTIONS.find((candidate) => candidate === name);
   if (found !== undefined) return found;
   throw new RegistryError('UNSUPPORTED', `this registry supports the digest algorithms ${FUNCTIONS.join(' and ')}`);
 }
 
-/** A malformed tag names nothing, so it is not found; it is refused only where it would be set. */
+/**
+ * Checks a digest, and lets any tag pass. A malformed tag is simply not found, and is refused only where it would be
+ * set.
+ */
 function parseReference(text: string): string {
   return isDigest(text) ? parseOwnDigest(text) : text;
 }

@@ -14,7 +14,7 @@ export interface RegistryContext extends RegistryDependencies {
   readonly uses: NameUses;
 }
 
-/** A parameter that is given several times is a list. */
+/** The query parameters of a request. One that is given several times has a list as its value. */
 export type RegistryQuery = Readonly<Record<string, string | readonly string[]>>;
 
 export type RegistryRequest = Pick<
@@ -22,13 +22,13 @@ export type RegistryRequest = Pick<
   'query' | 'headers' | 'identity' | 'raw'
 >;
 
-/** All values of a parameter. */
+/** Returns all values of a query parameter. */
 export function queryValues(query: RegistryQuery, name: string): readonly string[] {
   const value = query[name] ?? [];
   return typeof value === 'string' ? [value] : value;
 }
 
-/** The first value of a parameter; null when there is none. */
+/** Returns the first value of a query parameter, or null if it is absent. */
 export function queryValue(query: RegistryQuery, name: string): string | null {
   return queryValues(query, name)[0] ?? null;
 }

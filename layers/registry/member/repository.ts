@@ -2,17 +2,17 @@ import { type ContentName, IMAGE_SPACE, type NameReference, UPLOAD_SPACE } from 
 import { canonicalName, nameOfImage, prefixesOf, type Repository } from '../../../src/content/images/repository.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
 
-/** What a manifest and its tags say about it, besides its digest and its parts. */
+/** What the names of a manifest and of its tags record about it, besides its digest and its parts. */
 export interface ManifestAttributes {
   readonly mediaType: string;
-  /** Only for an index. */
+  /** Set only for an index. */
   readonly lists?: 'manifests';
   /** The digest of the manifest to which this one refers, for example as its signature. */
   readonly subject?: string;
   readonly artifactType?: string;
 }
 
-/** The name of a blob that no manifest lists yet. */
+/** Returns the name that keeps an uploaded blob until a manifest lists it. */
 export function uploadName({ project, path }: Repository, digest: string): NameReference {
   return { space: UPLOAD_SPACE, project, name: `${path}@${digest}` };
 }
@@ -21,26 +21,26 @@ export function findManifest(state: ClusterState, repository: Repository, refere
   return state.names.in(IMAGE_SPACE, repository.project).get(nameOfImage(repository, reference).name) ?? null;
 }
 
-/** In any order. */
+/** Returns the tags of a repository, in any order. */
 export function tagsOf({ names }: ClusterState, repository: Repository): IteratorObject<string> {
   const prefix = prefixesOf(repository).tags;
   const { tags } = names.images.of(repository.project, repository.path);
   return tags.all().map((name) => name.slice(prefix.length));
 }
 
-/** The manifests that have this one as their subject, in any order. */
+/** Returns the manifests that have this digest as their subject, in any order. */
 export function referrersOf({ names }: ClusterState, { project, path }: Repository, digest: string): ContentName[] {
   const referrers = names.images.of(project, path).referrers.of(digest);
   return [...referrers].flatMap((name) => names.in(IMAGE_SPACE, project).get(name) ?? []);
 }
 
-/** The names of all repositories that have a manifest, with their project. */
+/** Returns the names of all repositories that have a manifest, each with its project. */
 export function repositoriesOf({ names }: ClusterState): ReadonlySet<string> {
   const repositories = names.images.repositories().filter(({ manifests }) => manifests.size > 0);
   return new Set(repositories.map(canonicalName));
 }
 
-/** Whether the blob was uploaded to the repository, or is one of its manifests, or is listed by one. */
+/** Returns whether the blob was uploaded to the repository, is one of its manifests, or is listed by one. */
 export function hasBlob(state: ClusterState, repository: Repository, digest: string): boolean {
   const { project, path } = repository;
   return (
@@ -50,7 +50,9 @@ export function hasBlob(state: ClusterState, repository: Repository, digest: str
   );
 }
 
-/** A manifest that is or lists the blob. This searches the repository if one lists it. */
+/**
+ * Returns a manifest that lists the blob or is the blob, or null. Finding one that lists it scans the whole repository.
+ */
 export function findUser(state: ClusterState, repository: Repository, digest: string): ContentName | null {
   const { manifests, parts } = state.names.images.of(repository.project, repository.path);
   if (!parts.has(digest)) return findManifest(state, repository, digest);

@@ -9,7 +9,7 @@ import { RegistryError } from './registry-error.ts';
 import { parseFunction, parseOwnDigest } from './registry-path.ts';
 import { type RegistryContext, type RegistryRequest, queryValue } from './registry-request.ts';
 
-/** Takes a blob from another repository, or from this request, or begins an upload. */
+/** Mounts a blob from another repository, stores the blob in this request, or begins an upload, as the query asks. */
 export async function beginUpload(
   context: RegistryContext,
   repository: Repository,
@@ -20,7 +20,8 @@ export async function beginUpload(
   if (mounted !== null) {
     const digest = parseOwnDigest(mounted);
     const name = parseName(digest);
-    // This also keeps the blob until it is named. Anyone who may push may use any blob of the cluster, so `from` is ignored.
+    // `missing` also keeps the blob until it is named. Anyone who may push may use any blob of the cluster, so `from`
+    // is ignored.
     const isMissing = (await blobs.missing([name])).length > 0;
     const found = isMissing ? null : await blobs.stat(name);
     if (found !== null) return await nameBlob(context, repository, { digest, bytes: found.size }, request);
@@ -33,7 +34,7 @@ export async function beginUpload(
   }
   parseFunction(queryValue(request.query, 'digest-algorithm') ?? 'sha256');
   const id = await blobs.uploads.begin(shareHolder(request.identity));
-  return { kind: 'empty', status: 202, headers: progress(repository, id, 0) };
+  return { kind: 'empty', status: 202, headers: progressHeaders(repository, id, 0) };
 }
 
 function putRequest({ headers, identity }: RegistryRequest): PutRequest {
@@ -42,8 +43,8 @@ function putRequest({ headers, identity }: RegistryRequest): PutRequest {
 }
 
 export async function uploadStatus({ blobs }: RegistryContext, repository: Repository, id: string): Promise<Answer> {
-  const size = await ofUpload(() => blobs.uploads.size(id));
-  return { kind: 'empty', status: 204, headers: progress(repository, id, size) };
+  const size = await withUploadErrors(() => blobs.uploads.size(id));
+  return { kind: 'empty', status: 204, headers: progressHeaders(repository, id, size) };
 }
 
 export async function appendToUpload(
@@ -53,7 +54,7 @@ export async function appendToUpload(
   request: RegistryRequest,
 ): Promise<Answer> {
   const size = await append(context, repository, id, request);
-  return { kind: 'empty', status: 202, headers: progress(repository, id, size) };
+  return { kind: 'empty', status: 202, headers: progressHeaders(repository, id, size) };
 }
 
 /** Appends what the request contains, if anything, and makes the upload a blob of the repository. */
@@ -65,12 +66,12 @@ export async function finishUpload(
 ): Promise<Answer> {
   const digest = parseOwnDigest(queryValue(request.query, 'digest') ?? '');
   if (hasBody(request.raw)) await append(context, repository, id, request);
-  const { size } = await ofUpload(() => context.blobs.uploads.finish(id, parseName(digest)));
+  const { size } = await withUploadErrors(() => context.blobs.uploads.finish(id, parseName(digest)));
   return await nameBlob(context, repository, { digest, bytes: size }, request);
 }
 
 export async function cancelUpload({ blobs }: RegistryContext, id: string): Promise<Answer> {
-  await ofUpload(() => blobs.uploads.drop(id));
+  await withUploadErrors(() => blobs.uploads.drop(id));
   return { kind: 'empty', status: 204 };
 }
 
@@ -81,16 +82,19 @@ async function append(
   { headers, raw }: RegistryRequest,
 ): Promise<number> {
   const range = chunkOf(headers['content-range'], headers['content-length']);
-  if (range === null) return await ofUpload(() => uploads.append(id, null, readChunks(raw)));
-  const size = await ofUpload(() => uploads.size(id));
+  if (range === null) return await withUploadErrors(() => uploads.append(id, null, readChunks(raw)));
+  const size = await withUploadErrors(() => uploads.size(id));
   if (range.start !== size) {
     const message = `the upload has ${size} bytes, so the next chunk must begin at that offset`;
-    throw new RegistryError('BLOB_UPLOAD_INVALID', message, { status: 416, headers: progress(repository, id, size) });
+    throw new RegistryError('BLOB_UPLOAD_INVALID', message, {
+      status: 416,
+      headers: progressHeaders(repository, id, size),
+    });
   }
-  return await ofUpload(() => uploads.append(id, size, readChunks(raw)));
+  return await withUploadErrors(() => uploads.append(id, size, readChunks(raw)));
 }
 
-/** Null for a client that just continues. */
+/** Returns the offset of a chunk from its Content-Range, or null if the client sent none and just appends. */
 function chunkOf(range: string | undefined, length: string | undefined): { readonly start: number } | null {
   if (range === undefined) return null;
   const [, first, last] = /^(?:bytes[ =])?(\d{1,15})-(\d{1,15})(?:\/.*)?$/.exec(range) ?? [];
@@ -104,7 +108,7 @@ function chunkOf(range: string | undefined, length: string | undefined): { reado
 }
 
 /** Turns the errors of uploads into those of the specification. */
-async function ofUpload<Result>(work: () => Promise<Result>): Promise<Result> {
+async function withUploadErrors<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();
   } catch (error) {
@@ -115,8 +119,10 @@ async function ofUpload<Result>(work: () => Promise<Result>): Promise<Result> {
   }
 }
 
-/** The last byte is 0 for an empty upload too, as in other registries. */
-function progress({ name }: Repository, id: string, size: number): Headers {
+/**
+ * Returns the headers that report the state of an upload. As in other registries, an empty upload has the range `0-0`.
+ */
+function progressHeaders({ name }: Repository, id: string, size: number): Headers {
   return {
     location: `/v2/${name}/blobs/uploads/${id}`,
     range: `0-${Math.max(0, size - 1)}`,
