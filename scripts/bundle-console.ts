@@ -5,22 +5,26 @@ import { gzipSync } from 'node:zlib';
 import { type OutputChunk, type Plugin, rolldown } from 'rolldown';
 import type { ConsoleBundle } from '../node/server/http/routes/console-files.ts';
 
-/** Bundles the web console for browsers. As a program, it prints the bundle as JSON. */
+/** Bundles the web console for browsers. When this file is run as a program, it prints the bundle as JSON. */
 
 const ROOT = join(import.meta.dirname, '..');
 const SOURCES = join(ROOT, 'console');
 const HASH_DIGITS = 8;
 const WORKER_FILE = /new URL\('([^']+\.ts)', import\.meta\.url\)/g;
-/** Nearly every page needs these. As one file, they arrive with the frame instead of in a further round trip. */
+/**
+ * The shared components, which nearly every page needs. They are bundled as one file, so that they arrive with the
+ * console's frame instead of in a further round trip.
+ */
 const COMPONENTS = /\/console\/ui\//;
 const PACKAGE_STYLE = /^@import '([^']+)';$/gm;
 
+/** Returns the files of the console by name, each compressed with gzip and encoded in base64. */
 export async function bundleConsole(): Promise<ConsoleBundle> {
   const chunks = await bundleScripts();
   const main = chunks.find(({ name, isEntry }) => isEntry && name === 'main');
   if (main === undefined) throw new Error('the bundle of the console has no main file');
-  const style = hashed('style', 'css', readStyles());
-  const icon = hashed('icon', 'svg', readFileSync(join(SOURCES, 'icon.svg'), 'utf8'));
+  const style = hashedAsset('style', 'css', readStyles());
+  const icon = hashedAsset('icon', 'svg', readFileSync(join(SOURCES, 'icon.svg'), 'utf8'));
   const head = [
     `<link rel="icon" type="image/svg+xml" href="/ui/${icon.fileName}" />`,
     `<link rel="stylesheet" href="/ui/${style.fileName}" />`,
@@ -55,7 +59,9 @@ async function bundleScripts(): Promise<readonly OutputChunk[]> {
   return output.filter((file) => file.type === 'chunk');
 }
 
-/** Each file that a source starts as a web worker, `new URL('./x.ts', import.meta.url)`, gets a bundle. */
+/**
+ * Returns a plugin that bundles each file that a source starts as a web worker: `new URL('./x.ts', import.meta.url)`.
+ */
 function bundleWorkers(): Plugin {
   return {
     name: 'web-workers',
@@ -69,15 +75,21 @@ function bundleWorkers(): Plugin {
   };
 }
 
-/** All that a chunk needs before it can run, so that the browser can ask for it at once. */
+/** Returns the files that a chunk imports directly or indirectly, so that the browser can request them all at once. */
 function importsOf(main: OutputChunk, chunks: readonly OutputChunk[]): ReadonlySet<string> {
   const names = new Set(main.imports);
-  for (const name of names)
-    for (const next of chunks.find((one) => one.fileName === name)?.imports ?? []) names.add(next);
+  // The loop also visits the names that it adds.
+  for (const name of names) {
+    const chunk = chunks.find(({ fileName }) => fileName === name);
+    for (const imported of chunk?.imports ?? []) names.add(imported);
+  }
   return names;
 }
 
-/** The styles of `ui/` come first, so that the others override them. `@import 'PACKAGE/FILE';` includes that file. */
+/**
+ * Returns all style sheets as one text. The styles of `ui/` come first, so that the others override them. Each rule
+ * `@import 'PACKAGE/FILE';` is replaced with that file.
+ */
 function readStyles(): string {
   const paths = new Set(['ui/style.css', ...globSync('**/style.css', { cwd: SOURCES }).toSorted()]);
   return [...paths]
@@ -86,7 +98,8 @@ function readStyles(): string {
     .replaceAll(PACKAGE_STYLE, (_rule, path: string) => readFileSync(join(ROOT, 'node_modules', path), 'utf8'));
 }
 
-function hashed(name: string, extension: string, code: string): { fileName: string; code: string } {
+/** Returns a file whose name contains a hash of its content. */
+function hashedAsset(name: string, extension: string, code: string): { fileName: string; code: string } {
   const hash = createHash('sha256').update(code).digest('hex').slice(0, HASH_DIGITS);
   return { fileName: `assets/${name}-${hash}.${extension}`, code };
 }

@@ -13,13 +13,16 @@ import { bundleConsole } from './bundle-console.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 const MODULES = 'lib/program';
-/** LevelDB comes compiled for these, too, where Quorate does not run. */
+/** The folders with builds of LevelDB for systems on which Quorate does not run. */
 const OTHER_SYSTEMS = /\/prebuilds\/(?:android|win32)-[^/]+$/;
 const OWN_SOURCES = /\.ts$/;
 const REQUIRED_PACKAGE = /(?<=createRequire\(import\.meta\.url\)\(')[\w-]+(?=')/g;
 const SEPARATE_FILE = /new URL\('([^']+\.ts)', import\.meta\.url\)/g;
 const TEXT_FILE = /readFileSync\(\s*new URL\('([^']+)', import\.meta\.url\),\s*'utf8',?\s*\)/g;
-/** These and their imports are one file, because loading a file costs more than evaluating what a command leaves unused. */
+/**
+ * The modules that are bundled into one file together with their imports, because loading a further file costs more
+ * than evaluating the code that a command leaves unused.
+ */
 const COMMAND_LINE = /\/node\/(?:program|cli\/commands\/jobs\/run)\.ts$/;
 const LAYER_DECLARATION = /\/layers\/[\w-]+\/layer\.ts$/;
 const OUTPUT: OutputOptions = {
@@ -36,18 +39,19 @@ const OUTPUT: OutputOptions = {
   chunkFileNames: '[name]-[hash].js',
 };
 
-/** Adds a file to the next bundle. @returns its name */
+/** Adds an entry point to the next bundle, and returns the name of the file that it will be written to. */
 type AddEntry = (name: string, source: string) => string;
 
-/** @param folder must not exist or be empty */
+/** Writes the bundled program and its console into a folder, which must be empty or not yet exist. */
 export async function bundleProgram(folder: string): Promise<void> {
   await bundleModules(folder);
   await writeFile(join(folder, MODULES, '..', CONSOLE_BUNDLE), JSON.stringify(await bundleConsole()));
 }
 
 /**
- * The threads and processes that a bundle starts are the next bundle. They keep all source text in memory that they have
- * loaded, so they share no files with the command line.
+ * Writes the program without its console, in rounds: the threads and processes that one bundle starts are the entry
+ * points of the next. They share no files with the command line, because they keep all source text that they have
+ * loaded in memory.
  */
 async function bundleModules(folder: string): Promise<void> {
   const modules = join(folder, MODULES);
@@ -57,7 +61,8 @@ async function bundleModules(folder: string): Promise<void> {
     return `${name}.js`;
   };
   for (let bundled = 0; bundled < entries.size;) {
-    const input = Object.fromEntries([...entries].slice(bundled).toSorted(([one], [other]) => (one < other ? -1 : 1)));
+    const newEntries = [...entries].slice(bundled);
+    const input = Object.fromEntries(newEntries.toSorted(([a], [b]) => (a < b ? -1 : 1)));
     const plugins = [inlineTextFiles(), findEntries(addEntry), ...(bundled === 0 ? [] : [omitActions()])];
     bundled = entries.size;
     await using bundle = await rolldown({
@@ -65,11 +70,11 @@ async function bundleModules(folder: string): Promise<void> {
       input,
       platform: 'node',
       external: [
-        // Optional and native: msgpackr is faster with it.
+        // msgpackr works without this native package, which only makes it faster.
         'msgpackr-extract',
-        // Used by grpc-js only for services that this program does not have: channelz and ORCA.
+        // grpc-js needs this package only for channelz and ORCA, which this program does not serve.
         '@grpc/proto-loader',
-        // Optional and native: ws is faster with them.
+        // ws works without these native packages, which only make it faster.
         'bufferutil',
         'utf-8-validate',
       ],
@@ -81,13 +86,14 @@ async function bundleModules(folder: string): Promise<void> {
   await copyFiles(folder, modules);
 }
 
+/** Adds the files that are not bundled: the builds of LevelDB, a package.json and the start script. */
 async function copyFiles(folder: string, modules: string): Promise<void> {
   const packages = join(ROOT, 'node_modules');
   await cp(join(packages, 'classic-level/prebuilds'), join(modules, 'prebuilds'), {
     recursive: true,
     filter: (path) => !OTHER_SYSTEMS.test(path),
   });
-  // The package around this folder has the other type.
+  // The surrounding package declares ES modules, but the bundled files are CommonJS.
   await writeFile(join(modules, 'package.json'), '{ "type": "commonjs" }\n');
   await mkdir(join(folder, 'scripts'), { recursive: true });
   await copyFile(join(ROOT, 'scripts/quorate'), join(folder, 'scripts/quorate'));
@@ -107,7 +113,10 @@ function inlineTextFiles(): Plugin {
   };
 }
 
-/** Threads import the list of layers but run no command, so their bundle needs no copy of the layers' actions. */
+/**
+ * Returns a plugin that leaves out the actions of the layers' commands. Threads import the list of layers but run no
+ * command, so their bundle needs no copy of the actions.
+ */
 function omitActions(): Plugin {
   return {
     name: 'no-actions',
@@ -147,7 +156,8 @@ if (import.meta.main) {
   if (folder === undefined || (flag !== undefined && flag !== '--no-console')) {
     throw new Error('usage: bundle-program.ts FOLDER [--no-console]');
   }
-  await (flag === undefined ? bundleProgram : bundleModules)(resolve(folder));
+  if (flag === undefined) await bundleProgram(resolve(folder));
+  else await bundleModules(resolve(folder));
   // The program is started with the Node of this checkout.
   await symlink(await realpath(join(ROOT, 'node_modules')), join(folder, 'node_modules'));
 }

@@ -3,7 +3,8 @@
 set -eu
 cd "$(dirname "$0")/.."
 
-# What was installed from, so that a checkout that only touches the lock file does not contact the registry.
+# This is a copy of the lock file of the last installation. With it, a checkout that changes only the time of the lock
+# file does not contact the registry.
 installed=node_modules/.installed-lock.json
 
 up_to_date() {
@@ -30,7 +31,7 @@ has_node() {
 }
 has_node || npm ci --no-audit --no-fund --loglevel=error >&2
 if ! has_node; then
-  # Prints the library that is missing.
+  # If Node lacks a library, the attempt to start it prints that library's name.
   if [ -e node_modules/.bin/node ] && ! node_modules/.bin/node --version >&2; then
     echo "Node 26 is installed but does not start. If it lacks libatomic, install the system's package libatomic1 or libatomic." >&2
     exit 1

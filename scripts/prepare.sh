@@ -1,6 +1,6 @@
 #!/bin/sh
-# npm runs this before it packs a checkout, or the clone of a git URL: it builds what the package consists of. An
-# installation of a checkout itself runs it, too, and needs none of this.
+# Builds the contents of the package. npm runs this script before it packs a checkout or the clone of a git URL. npm
+# also runs it when it installs the dependencies of a checkout, and in that case there is nothing to do.
 set -eu
 [ -n "${npm_package_resolved:-}" ] || exit 0
 cd "$(dirname "$0")/.."

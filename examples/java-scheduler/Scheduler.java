@@ -35,9 +35,9 @@ import org.openapitools.client.model.OutputsItem;
  * java -cp "$HOME/client/target/*:$HOME/client/target/lib/*" Scheduler.java 'sh list-tasks.sh'
  * </pre>
  *
- * A task starts in a read-only copy of this folder. One that fails is repeated on another machine. The log of each try,
- * and the files that it wrote to $QUORATE_OUTPUTS, are collected in results/. All jobs are in a group with a lease, so
- * the cluster cancels them if this program dies.
+ * A task starts in a read-only copy of this folder. A task that fails is repeated on another machine. The log of each
+ * try, and the files that it wrote to $QUORATE_OUTPUTS, are collected in results/. All jobs are in a group with a
+ * lease, so the cluster cancels them if this program dies.
  */
 public final class Scheduler {
   private static final int TASKS_AT_ONCE = 50;
@@ -48,7 +48,10 @@ public final class Scheduler {
   private static final Duration POLL = Duration.ofSeconds(10);
   private static final String RESULTS = "results";
 
-  /** The cluster itself repeats jobs whose machine is lost. Those that are lost, cancelled or expired stay so. */
+  /**
+   * The final states in which a task has run and has a result. A job that is lost, cancelled or expired is not tried
+   * again. The cluster itself repeats jobs whose machine is lost.
+   */
   private static final Set<Job.StateEnum> VERDICTS =
       Set.of(Job.StateEnum.SUCCEEDED, Job.StateEnum.FAILED, Job.StateEnum.TIMED_OUT);
 
@@ -118,7 +121,7 @@ public final class Scheduler {
     return failed == 0;
   }
 
-  /** The lease outlasts several renewals, so one that fails is only reported. */
+  /** Renews the lease of the group. A failure is only reported, because the lease outlasts several renewals. */
   private void renewLease() {
     try {
       groups.renewGroup(group).execute();
@@ -151,8 +154,9 @@ public final class Scheduler {
     return false;
   }
 
-  /** The key makes it safe to repeat a submission whose response was lost. */
+  /** Submits a job, and returns it when it is final. */
   private Job runJob(JobSpec spec) throws Exception {
+    // The key makes it safe to repeat a submission whose response was lost.
     var key = UUID.randomUUID().toString();
     Job job = repeat(() -> jobs.submitJob(spec).idempotencyKey(key).execute());
     String id = job.getId();
@@ -162,6 +166,7 @@ public final class Scheduler {
     return job;
   }
 
+  /** Saves the log and the output files of a job in a folder. */
   private void collect(String id, Path folder) throws Exception {
     Files.createDirectories(folder);
     // The client returns null for an empty response.
@@ -182,6 +187,7 @@ public final class Scheduler {
     }
   }
 
+  /** Uploads the current folder, and returns the digest by which jobs name it as their input. */
   private static String uploadFolder(TreesApi trees) throws Exception {
     Path archive = Files.createTempFile("inputs", ".tar.gz");
     try {

@@ -1,6 +1,6 @@
 // A program for the driver `command` whose machines are worker processes: docs/operations/pools/command.md.
-// Usage: node processes.ts QUORATE… VERB, where QUORATE… runs Quorate. It keeps one folder per machine in its current
-// folder. Replace `start`, `list` and `stop` with calls of your engine.
+// Usage: node processes.ts QUORATE… VERB, where QUORATE… runs Quorate. The program keeps one folder per machine in its
+// current folder. Replace `start`, `list` and `stop` with calls of your engine.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -20,9 +20,10 @@ interface Request {
 const MACHINES = resolve('machines');
 const [program = 'quorate', ...programArguments] = process.argv.slice(2, -1);
 
+/** Starts a worker for a new machine, or reports a shortage if the pool's `limit` is reached. */
 async function start({ name, token, workerArguments, ca, parameters }: Request): Promise<object> {
   const folder = join(MACHINES, name);
-  // A request may be repeated.
+  // Quorate may repeat a request, which must not start a second machine.
   if (existsSync(folder)) return { id: name };
   const { limit = Infinity } = parameters;
   if (readdirSync(MACHINES).length >= limit) {
@@ -47,11 +48,12 @@ async function start({ name, token, workerArguments, ca, parameters }: Request):
   return { id: name };
 }
 
+/** Returns all machines with their states. A dry run also checks that Quorate can be started. */
 function list({ dryRun }: Request): object {
   const machines = readdirSync(MACHINES).map((name) => ({
     id: name,
     name,
-    state: workerOf(name) === null ? 'ended' : 'running',
+    state: workerPid(name) === null ? 'ended' : 'running',
   }));
   if (dryRun === undefined) return { machines };
   if (spawnSync(program, [...programArguments, '--version']).status === 0) {
@@ -60,16 +62,22 @@ function list({ dryRun }: Request): object {
   return { error: { kind: 'refused', message: `cannot run ${program}` } };
 }
 
-/** Quorate repeats it while the machine is listed. */
+/**
+ * Asks a machine's worker to stop, or removes its folder if the worker has ended. Quorate repeats the request while the
+ * machine is listed.
+ */
 function stop({ name }: Request): object {
-  const pid = workerOf(name);
+  const pid = workerPid(name);
   if (pid === null) rmSync(join(MACHINES, name), { recursive: true, force: true });
   else process.kill(pid, 'SIGTERM');
   return {};
 }
 
-/** The id of a worker that has ended may belong to another process by now. */
-function workerOf(name: string): number | null {
+/**
+ * Returns the process id of a machine's worker, or null if the worker is not running. The command line is checked,
+ * because the id of a worker that has ended may belong to another process by now.
+ */
+function workerPid(name: string): number | null {
   const file = join(MACHINES, name, 'pid');
   if (!existsSync(file)) return null;
   const pid = readFileSync(file, 'utf8');

@@ -1,7 +1,7 @@
 /**
  * Runs each line that a command prints as a task on the cluster: node scheduler.ts 'sh list-tasks.sh'
  *
- * A task starts in a read-only copy of this folder. One that fails is repeated on another machine. The log of each
+ * A task starts in a read-only copy of this folder. A task that fails is repeated on another machine. The log of each
  * try, and the files that it wrote to $QUORATE_OUTPUTS, are collected in results/.
  */
 import { spawn } from 'node:child_process';
@@ -23,19 +23,22 @@ interface Task {
 const [, , discovery] = process.argv;
 if (discovery === undefined) throw new Error('usage: scheduler.ts COMMAND');
 
-// In a job, the environment has the address and a token, and all that is submitted becomes a child of the job.
+// If this program runs in a job, the environment has the address and a token, and each task becomes a child of that
+// job.
 const client = new QuorateClient();
 await rm(RESULTS, { recursive: true, force: true });
 const rootDigest = await uploadFolder(client, '.', { ignore: 'git' });
 const group = await client.groups.create({ name: 'tasks' });
 
-/** Yields each task as soon as it is printed. A discovery that fails has probably missed some, so that is an error. */
+/** Yields each task as soon as the command prints it. Throws if the command fails, as it has probably missed tasks. */
 async function* discover(command: string): AsyncGenerator<Task, void> {
   const child = spawn(command, { shell: true, stdio: ['ignore', 'pipe', 'inherit'] });
   const closed = once(child, 'close');
   let number = 0;
   for await (const line of createInterface({ input: child.stdout })) {
-    if (line.trim() !== '') yield { number: (number += 1), command: line };
+    if (line.trim() === '') continue;
+    number += 1;
+    yield { number, command: line };
   }
   const [code, signal] = await closed;
   if (code !== 0) throw new Error(`the discovery of tasks failed with ${code ?? signal}`);
@@ -59,7 +62,8 @@ async function runTask({ number, command }: Task): Promise<boolean> {
     const job = await client.jobs.wait(id);
     const runner = job.attempts.at(-1)?.runner;
     console.log(`task ${number}, try ${tries}: ${job.state} on ${runner ?? 'no runner'}: ${command}`);
-    // The cluster itself repeats jobs whose machine is lost. Those that are lost, cancelled or expired stay so.
+    // A job that is lost, cancelled or expired is not tried again. The cluster itself repeats jobs whose machine is
+    // lost.
     if (runner === undefined || !['succeeded', 'failed', 'timedOut'].includes(job.state)) return false;
     await collect(job, `${RESULTS}/${number}/try-${tries}`);
     if (job.state === 'succeeded') return true;
@@ -68,6 +72,7 @@ async function runTask({ number, command }: Task): Promise<boolean> {
   return false;
 }
 
+/** Saves the log and the output files of a job in a folder. */
 async function collect({ id, attempts }: JobView, folder: string): Promise<void> {
   async function* log(): AsyncGenerator<Uint8Array, void> {
     for await (const { data } of client.jobs.logs(id, { follow: true })) yield data;
@@ -80,9 +85,15 @@ async function collect({ id, attempts }: JobView, folder: string): Promise<void>
 const tasks = discover(discovery);
 const failed: Task[] = [];
 
-/** All loops take their tasks from one generator, so each task runs once and their number in the cluster is bounded. */
+/**
+ * Runs tasks one after another until none is left. All calls read from one generator, so each task runs once, and at
+ * most `TASKS_AT_ONCE` are in the cluster.
+ */
 async function work(): Promise<void> {
-  for await (const task of tasks) if (!(await runTask(task))) failed.push(task);
+  for await (const task of tasks) {
+    const hasSucceeded = await runTask(task);
+    if (!hasSucceeded) failed.push(task);
+  }
 }
 
 try {
@@ -90,7 +101,7 @@ try {
   await client.groups.close(group.id);
 } catch (error) {
   console.error(error);
-  // Children outlive a parent that ends by itself.
+  // The tasks must be cancelled here, because child jobs outlive a parent that ends by itself.
   await client.groups.cancel(group.id);
   process.exit(1);
 }

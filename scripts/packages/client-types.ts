@@ -8,7 +8,8 @@ const PLAIN = 'api/plain-types';
 
 /**
  * Replaces the types that derive from schemas with plain ones, so that the package of the client depends on no other.
- * @param folder declarations as the compiler wrote them, laid out as the sources
+ *
+ * @param folder the folder with the declarations that the compiler has written, laid out like the sources
  */
 export async function expandTypes(folder: string): Promise<void> {
   const paths = (await readdir(folder, { recursive: true })).filter((path) => /^(?:api|jobs)\/.*\.d\.ts$/.test(path));

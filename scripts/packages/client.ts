@@ -6,7 +6,7 @@ import { npmPack } from './npm-pack.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const PAGE = 'docs/reference/client.md';
-/** What it needs of the platform: `AbortSignal.any` came with 20.3. */
+/** The versions of Node that the client supports. It uses `AbortSignal.any`, which came with 20.3. */
 const ENGINES = { node: '>=20.3' };
 const CLIENT = { types: './client.d.ts', default: './client.js' };
 const FILES = { types: './files.d.ts', default: './files.js' };
@@ -26,7 +26,7 @@ export async function buildClient(name: string, bundled: string, work: string, d
   return npmPack(work, destination);
 }
 
-/** The package contains no other page of the manual, so each link to one becomes its path in the repository. */
+/** Replaces each link to a page of the manual with its path in the repository, since the package has no other page. */
 function withoutLinks(page: string): string {
   return page.replaceAll(
     /\[([^\]]+)\]\(([\w./-]+\.md)(?:#[\w-]+)?\)/g,
@@ -54,7 +54,7 @@ interface Manifest {
   readonly license: string;
 }
 
-// For scripts/pack-client.
+// scripts/pack-client runs this file as a program.
 if (import.meta.main) {
   const [, , name, destination] = process.argv;
   if (name === undefined || destination === undefined) throw new Error('usage: client.ts NAME FOLDER');

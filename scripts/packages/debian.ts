@@ -6,17 +6,22 @@ import { readAbout, SETTINGS, writeFiles, type About } from './linux-files.ts';
 import type { Parts } from './parts.ts';
 
 const run = promisify(execFile);
-/** The names of Debian. */
+/** Debian's name for each architecture, by Node's name. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' };
 
-/** Builds the package for Debian and Ubuntu. @param work an empty folder. @returns the path of the package */
+/**
+ * Builds the package for Debian and Ubuntu.
+ *
+ * @param work an empty folder
+ * @returns the path of the package
+ */
 export async function buildDebian(parts: Parts, work: string, destination: string): Promise<string> {
   const about = await readAbout();
   const architecture = ARCHITECTURES[parts.arch] ?? parts.arch;
   await writeFiles(parts, work);
   const meta = join(work, 'DEBIAN');
   await mkdir(meta);
-  await writeFile(join(meta, 'control'), control(about, architecture));
+  await writeFile(join(meta, 'control'), controlFile(about, architecture));
   await writeFile(join(meta, 'conffiles'), `${SETTINGS.join('\n')}\n`);
   for (const [name, script] of [
     ['postinst', about.afterInstall],
@@ -30,7 +35,7 @@ export async function buildDebian(parts: Parts, work: string, destination: strin
   return file;
 }
 
-function control({ version, summary }: About, architecture: string): string {
+function controlFile({ version, summary }: About, architecture: string): string {
   return `Package: quorate
 Version: ${version}
 Architecture: ${architecture}

@@ -10,12 +10,17 @@ import { copyProgram, type Parts } from './parts.ts';
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../..');
 
-/** Builds the program as one file that contains Node. @param work an empty folder. @returns the path of the file */
+/**
+ * Builds the program as one file that contains Node.
+ *
+ * @param work an empty folder
+ * @returns the path of the file
+ */
 export async function buildExecutable(parts: Parts, work: string, destination: string): Promise<string> {
   const program = join(work, 'program');
   await copyProgram(parts, program);
   await writeManual(join(program, 'docs'));
-  // A file on the disk may import modules; the embedded one may not.
+  // The script that is embedded in the executable may not import modules, but this file on the disk may.
   await writeFile(join(program, 'lib/import.cjs'), 'import(process.argv[1]);\n');
   const main = join(work, 'main.cjs');
   await using bundle = await rolldown({ input: join(ROOT, 'node/executable.ts'), platform: 'node' });
@@ -38,7 +43,10 @@ export async function buildExecutable(parts: Parts, work: string, destination: s
   return output;
 }
 
-/** Every file under its path, and a name for all of them, which is the folder that they are unpacked to. */
+/**
+ * Returns the files to embed, by their paths within the program. The further asset `build`, which is written to
+ * `buildFile`, holds a hash of them all. That hash names the folder into which the executable unpacks them.
+ */
 async function assetsOf(program: string, buildFile: string): Promise<Readonly<Record<string, string>>> {
   const hash = createHash('sha256');
   const assets: Record<string, string> = {};

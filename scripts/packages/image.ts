@@ -7,10 +7,18 @@ import { copyProgram, type Parts } from './parts.ts';
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../..');
 
-/** How each program builds an image, and saves it in the format that all of them load. OCI images lack health checks. */
-const BUILDERS: Readonly<
-  Record<string, { readonly flags: readonly string[]; save(tag: string, file: string): string[] }>
-> = {
+interface ImageBuilder {
+  /** The further flags of the program's `build` command. */
+  readonly flags: readonly string[];
+  /** Returns the arguments with which the program saves an image to a file. */
+  save(tag: string, file: string): string[];
+}
+
+/**
+ * The programs that can build the image, by name. Each uses Docker's format, because all of them can load it, and
+ * because OCI images have no health checks.
+ */
+const BUILDERS: Readonly<Record<string, ImageBuilder>> = {
   podman: {
     flags: ['--format', 'docker'],
     save: (tag, file) => ['save', '--format', 'docker-archive', '--output', file, tag],
@@ -19,20 +27,26 @@ const BUILDERS: Readonly<
   docker: { flags: [], save: (tag, file) => ['save', '--output', file, tag] },
 };
 
-/** @returns the first program that is installed and can build images */
+/** Returns the name of the first installed program that can build images, or null if there is none. */
 export function findImageBuilder(): string | null {
   return Object.keys(BUILDERS).find((name) => spawnSync(name, ['--version']).status === 0) ?? null;
 }
 
-/** Builds the image of the Dockerfile, and saves it. @param work an empty folder. @returns the path of the archive */
+/**
+ * Builds the image of the Dockerfile, and saves it as an archive.
+ *
+ * @param work an empty folder
+ * @returns the path of the archive
+ */
 export async function buildImage(parts: Parts, work: string, destination: string): Promise<string> {
   const name = findImageBuilder();
   const builder = BUILDERS[name ?? ''];
-  if (name === null || builder === undefined)
+  if (name === null || builder === undefined) {
     throw new Error('no image builder found: install podman, buildah or docker');
+  }
   const { version } = await readAbout();
   const tag = `quorate:${version.replace('~', '-')}`;
-  // Instead of the stage with this name, which would bundle the program a second time.
+  // This folder replaces the Dockerfile's stage `bundle`, which would bundle the program a second time.
   await copyProgram(parts, join(work, 'opt/quorate'));
   const flags = [...builder.flags, '--build-context', `bundle=${work}`, '--tag', tag];
   if (parts.arch !== process.arch) flags.push('--platform', `linux/${parts.arch === 'x64' ? 'amd64' : parts.arch}`);

@@ -14,13 +14,15 @@ export interface JsonSchema {
   readonly description?: string;
 }
 
-/** All valid values, if they are a closed set. */
+/** Returns all values that the schema allows, or undefined if it does not list them. */
 export function literalsOf(schema: JsonSchema): readonly unknown[] | undefined {
   return 'const' in schema ? [schema.const] : schema.enum;
 }
 
-/** The members of a union, which may also be written as a list of types. */
+/** Returns the members of a union, or undefined if the schema is no union. A list of types counts as a union. */
 export function alternativesOf(schema: JsonSchema): readonly JsonSchema[] | undefined {
   const { anyOf, oneOf, type } = schema;
-  return anyOf ?? oneOf ?? (typeof type === 'object' ? type.map((one) => ({ ...schema, type: one })) : undefined);
+  const members = anyOf ?? oneOf;
+  if (members !== undefined) return members;
+  return typeof type === 'object' ? type.map((name) => ({ ...schema, type: name })) : undefined;
 }

@@ -15,7 +15,7 @@ const ROOT = join(import.meta.dirname, '../..');
 
 interface Library {
   readonly name: string;
-  /** The folder of its `index.ts`. */
+  /** The folder that contains the library's `index.ts`. */
   readonly source: string;
   /** Changes the declarations that the compiler has written, before they are bundled. */
   readonly editTypes?: (folder: string) => Promise<void>;
@@ -23,13 +23,13 @@ interface Library {
 
 export const CLIENT_FILES = ['client.js', 'client.d.ts', 'files.js', 'files.d.ts'];
 
-/** Writes `CLIENT_FILES`. */
+/** Bundles the client, and writes the files that `CLIENT_FILES` lists into a folder. */
 export async function bundleClient(folder: string): Promise<void> {
   await bundleLibrary({ name: 'client', source: 'src/client', editTypes: expandTypes }, folder);
   await bundleFiles(folder);
 }
 
-/** The part of the client that only Node can load. Its declarations refer to those of the client beside it. */
+/** Bundles the part of the client that only Node can load. Its declarations import those of the client beside it. */
 async function bundleFiles(folder: string): Promise<void> {
   const input = join(ROOT, 'node/client/files.ts');
   const transform = { target: 'node20' };
@@ -42,7 +42,7 @@ async function bundleFiles(folder: string): Promise<void> {
   await writeFile(join(folder, 'files.d.ts'), code.replace('../../src/client/index.ts', './client.js'));
 }
 
-/** Uploads use SHA-256, so the package for BLAKE3 is never loaded. */
+/** Returns a plugin that replaces the package for BLAKE3 with a stub. Uploads use SHA-256, so they never need it. */
 function withoutBlake3(): Plugin {
   const id = '\0hash-wasm';
   return {
@@ -52,7 +52,7 @@ function withoutBlake3(): Plugin {
   };
 }
 
-/** Writes `test.js` and `test.d.ts`. */
+/** Bundles the library `quorate/test`, and writes `test.js` and `test.d.ts` into a folder. */
 export function bundleTestLibrary(folder: string): Promise<void> {
   return bundleLibrary({ name: 'test', source: 'src/testing' }, folder);
 }
@@ -69,8 +69,9 @@ async function bundleModule({ source }: Library, file: string): Promise<void> {
 }
 
 /**
- * The compiler writes a file for each source that is reached; of these the bundle keeps what is exported. It does not
- * check the types again, and one thread needs half of the processor time.
+ * Writes the declarations of a library as one file. The compiler writes a file into `folder` for each source that the
+ * library reaches, and the bundle keeps what the library exports. The compiler does not check the types again, and runs
+ * in one thread, which halves its processor time.
  */
 async function bundleDeclarations({ source, editTypes }: Library, folder: string, file: string): Promise<void> {
   const flags =

@@ -8,29 +8,31 @@ import { copyProgram, type Parts } from './parts.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const SOURCES = join(ROOT, 'deploy/packages');
-/** SELinux lets services start the files of this folder. */
+/** The folder in which the program is installed. SELinux lets services start the files there. */
 const PROGRAM = '/usr/libexec/quorate';
 const MANUAL = '/usr/share/doc/quorate';
 const UNITS = ['quorate', 'quorate-worker'].map((name) => `/usr/lib/systemd/system/${name}.service`);
 
-/** Installed with the mode 0640; a package manager keeps the administrator's changes. */
+/** The files with settings. They have the mode 0640, and package managers keep the administrator's changes to them. */
 export const SETTINGS: readonly string[] = ['/etc/quorate/environment', '/etc/quorate/worker-environment'];
-/** Everything else that is installed, the folders with their contents. */
+/** All installed paths other than `SETTINGS`. A folder includes its contents. */
 export const FILES: readonly string[] = [PROGRAM, '/usr/bin/quorate', ...UNITS, MANUAL];
 
+/** What a package manager needs to know about the package, besides its files. */
 export interface About {
   readonly version: string;
   readonly summary: string;
   readonly license: string;
-  /** Shell scripts that package managers run. */
+  /** The shell script that the package manager runs after an installation or upgrade. */
   readonly afterInstall: string;
+  /** The shell script that the package manager runs before it removes or replaces this version. */
   readonly beforeRemoval: string;
 }
 
 export async function readAbout(): Promise<About> {
   const manifest = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8')) as Manifest;
   return {
-    // Package managers sort what follows a tilde before the release.
+    // Package managers sort a version with a tilde before the release, as a pre-release must be.
     version: manifest.version.replace('-', '~'),
     summary: manifest.description.split(':')[0] ?? '',
     license: manifest.license,
@@ -45,7 +47,7 @@ interface Manifest {
   readonly license: string;
 }
 
-/** Writes the files below a folder, as they are installed below `/`. */
+/** Writes the files of the package below `root`, at the paths that they have below `/` once they are installed. */
 export async function writeFiles(parts: Parts, root: string): Promise<void> {
   await copyProgram(parts, join(root, PROGRAM));
   await add(root, `${PROGRAM}/bin/node`, parts.node, 0o755);
@@ -72,6 +74,7 @@ export async function writeFiles(parts: Parts, root: string): Promise<void> {
   await writeManual(join(root, MANUAL));
 }
 
+/** Copies the file `from` to `path` below `root`, and sets its mode. */
 async function add(root: string, path: string, from: string, mode: number): Promise<void> {
   const file = join(root, path);
   await mkdir(dirname(file), { recursive: true });

@@ -52,7 +52,7 @@ async function buildPackages(kinds: readonly Kind[], destination: string, arch: 
   for (const kind of forLinux) console.log(await FOR_LINUX[kind](parts, await workFor(kind), destination));
 }
 
-/** @returns why this machine cannot build the kind of package */
+/** Returns why this machine cannot build a kind of package, or null if it can. */
 function reasonAgainst(kind: Kind): string | null {
   if (kind === 'image' && findImageBuilder() === null) return 'image: needs podman, buildah or docker';
   const [program, debian, fedora] = TOOLS[kind] ?? [];
@@ -61,7 +61,7 @@ function reasonAgainst(kind: Kind): string | null {
 }
 
 const [, , wanted, folder, arch = process.arch] = process.argv;
-// An image is built on another one, which has to be downloaded.
+// `all` leaves out the image, because its base image would have to be downloaded.
 const kinds = KINDS.filter((kind) => wanted === kind || (wanted === 'all' && kind !== 'image'));
 if (folder === undefined || kinds.length === 0 || !ARCHITECTURES.includes(arch)) {
   throw new Error('usage: main.ts KIND|all FOLDER [x64|arm64]');

@@ -25,7 +25,7 @@ function installedPath(source: string): string {
   return source.replace(/^docs\//, '');
 }
 
-/** Points links at the installed files. A link to a file that is not installed becomes its text. */
+/** Points the links of a page at the installed files. A link to a file that is not installed becomes plain text. */
 function adjustLinks(page: string, text: string): string {
   return text.replaceAll(
     /\[([^\]\n]+)\]\(([\w./-]+)(#[\w-]+)?\)/g,

@@ -5,9 +5,13 @@ import { npmPack } from './npm-pack.ts';
 
 const run = promisify(execFile);
 
-/** Writes this version of Node for a kind of machine to a folder, or finds it. @returns the path of the executable */
+/**
+ * Returns the path of an executable of the running version of Node for an architecture. The executable is downloaded
+ * into `work` if the architecture is not that of this machine.
+ */
 export async function nodeFor(arch: string, work: string): Promise<string> {
-  return removeSymbols(arch === process.arch ? process.execPath : await download(arch, work), work);
+  const node = arch === process.arch ? process.execPath : await download(arch, work);
+  return removeSymbols(node, work);
 }
 
 async function download(arch: string, work: string): Promise<string> {
@@ -16,14 +20,17 @@ async function download(arch: string, work: string): Promise<string> {
   return join(work, 'package/bin/node');
 }
 
-/** Only debuggers of native code use the symbols, which are a fifth of the file. */
+/**
+ * Returns the path of a copy of Node without symbols, or that of the original if they cannot be removed. The symbols
+ * are a fifth of the file, and only debuggers of native code use them.
+ */
 async function removeSymbols(node: string, work: string): Promise<string> {
   const smaller = join(work, 'node');
   try {
     await run('strip', ['-o', smaller, node]);
     return smaller;
   } catch {
-    // Not installed, or only for other kinds of machines.
+    // `strip` is not installed, or does not support this architecture.
     return node;
   }
 }

@@ -1,18 +1,19 @@
 import { cp, mkdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
-/** What packages consist of, bundled once for all that are built together. */
+/** The contents of the packages for Linux, which are prepared once for all packages that are built together. */
 export interface Parts {
-  /** Laid out as `dist/`: the bundled program and the client. */
+  /** The folder with the bundled program and the client, laid out like `dist/`. */
   readonly folder: string;
-  /** An executable Node for the machines that the packages are for. */
+  /** The path of an executable of Node for `arch`. */
   readonly node: string;
+  /** Node's name for the architecture that the packages are built for. */
   readonly arch: string;
 }
 
 const PROGRAM = ['lib', 'scripts'];
 
-/** Copies the program into a folder, without native code for other kinds of machines. */
+/** Copies the program into a folder, without native code for other systems and architectures. */
 export async function copyProgram({ folder, arch }: Parts, destination: string): Promise<void> {
   await mkdir(destination, { recursive: true });
   const isUsed = (path: string): boolean =>

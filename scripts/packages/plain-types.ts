@@ -3,18 +3,21 @@ import type { Endpoint } from '../../src/api/endpoints/endpoint.ts';
 import { alternativesOf, type JsonSchema, literalsOf } from './json-schema.ts';
 
 /**
- * Writes types of the API out as plain TypeScript, from the same schemas that the server checks with. What a schema
- * says of a field becomes its doc comment.
+ * Generates the types of the API as plain TypeScript, from the same schemas with which the server validates requests.
+ * The description of a field in its schema becomes the field's doc comment.
  */
 
-/** A type that derives from a schema, with its doc comment. */
+/**
+ * Matches the declaration of a type that derives from a schema. The groups are its doc comment, its name, and the name
+ * of the schema, which a `Merge` type does not have.
+ */
 export const DERIVED = /((?:\/\*\*(?:(?!\*\/)[^])*\*\/\n)?)export type (\w+) = (?:Wire<typeof (\w+)>|Merge<.*>);/g;
 
 /** A schema that gets a type of its own. */
 export interface NamedSchema {
   readonly schema: z.ZodType;
   readonly comment: string;
-  /** The path of the module with the type. */
+  /** The path of the module that declares the type. */
   readonly source: string;
 }
 
@@ -26,7 +29,8 @@ export interface PlainTypes {
 }
 
 /**
- * The types that derive from schemas, by their names. One of the modules must export each schema.
+ * Returns the types that derive from schemas, by their names. Each schema must be exported by one of the modules.
+ *
  * @param modules the text or the declarations of each module, by the path of its source
  */
 export async function namedSchemas(modules: ReadonlyMap<string, string>): Promise<ReadonlyMap<string, NamedSchema>> {
@@ -45,35 +49,40 @@ export async function namedSchemas(modules: ReadonlyMap<string, string>): Promis
   return named;
 }
 
+/** Returns the TypeScript text for the named schemas and the endpoints. */
 export function plainTypes(named: ReadonlyMap<string, NamedSchema>, endpoints: readonly Endpoint[]): PlainTypes {
   const registry = z.registry<{ id: string }>();
   for (const [name, { schema }] of named) registry.add(schema, { id: name });
   const parts = endpoints.map(partsOf);
-  for (const [at, schema] of parts.entries()) registry.add(schema, { id: `endpoint ${at}` });
+  for (const [index, schema] of parts.entries()) registry.add(schema, { id: `endpoint ${index}` });
   const { schemas } = z.toJSONSchema(registry, {
     io: 'input',
     uri: (id) => id,
     override({ zodSchema: { _zod }, jsonSchema }) {
-      // A number in a query is text on the wire, and `nextCursor` is text.
+      // A number in a query may also be given as text: it is sent as text anyway, and `nextCursor` is text.
       if (_zod.def.type === 'number' && 'coerce' in _zod.def) jsonSchema.type = ['number', 'string'] as never;
     },
   });
   const declarations = new Map(
     [...named].map(([name, { comment }]) => [name, comment + declare(name, schemas[name] as JsonSchema)]),
   );
-  const fields = endpoints.map(({ method, path, summary, responses }, at) => {
-    const schema = schemas[`endpoint ${at}`] as JsonSchema;
+  const fields = endpoints.map(({ method, path, summary, responses }, index) => {
+    const schema = schemas[`endpoint ${index}`] as JsonSchema;
     const answersBytes = responses[200]?.mediaType !== undefined;
-    const shape = objectType(schema, answersBytes ? BYTES : schema.properties?.['answer'] === undefined ? NOTHING : '');
+    const answersJson = schema.properties?.['answer'] !== undefined;
+    let answerField = '';
+    if (answersBytes) answerField = BYTES_ANSWER;
+    else if (!answersJson) answerField = EMPTY_ANSWER;
+    const shape = objectType(schema, answerField);
     return `${docComment(summary)}readonly ${JSON.stringify(`${method} ${path}`)}: ${shape};`;
   });
   return { declarations, endpoints: `{\n${fields.join('\n')}\n}` };
 }
 
-const NOTHING = 'readonly answer: undefined;';
-const BYTES = 'readonly answer: AsyncGenerator<Uint8Array, void>;';
+const EMPTY_ANSWER = 'readonly answer: undefined;';
+const BYTES_ANSWER = 'readonly answer: AsyncGenerator<Uint8Array, void>;';
 
-/** What a request consists of and what it is answered with, as one object. */
+/** Returns one object schema for an endpoint, with the fields `params`, `query`, `body` and `answer` that it has. */
 function partsOf({ params, query, body, responses }: Endpoint): z.ZodType {
   const schemas = Object.values(responses).flatMap(({ schema, mediaType }) =>
     schema === undefined || mediaType !== undefined ? [] : [schema],
@@ -133,15 +142,17 @@ function recordType({ propertyNames = {}, additionalProperties }: JsonSchema): s
   return `Readonly<Record<${typeOf(propertyNames)}, ${typeOf(additionalProperties as JsonSchema)}>>`;
 }
 
-function objectType({ properties = {}, required = [], additionalProperties }: JsonSchema, more = ''): string {
-  // Programs may write undefined where they leave a field out: requests are strict, and answers are not.
+function objectType({ properties = {}, required = [], additionalProperties }: JsonSchema, extraField = ''): string {
+  // A program may write undefined for a field that it leaves out of a request. The schemas of requests can be
+  // recognised by being strict, which those of responses are not.
   const orUndefined = additionalProperties === false ? ' | undefined' : '';
   const fields = Object.entries(properties).map(([name, schema]) => {
     const isRequired = required.includes(name);
     const type = `${typeOf(schema)}${isRequired ? '' : orUndefined}`;
-    return `${docComment(schema.description)}readonly ${/^\w+$/.test(name) ? name : JSON.stringify(name)}${isRequired ? '' : '?'}: ${type};`;
+    const key = /^\w+$/.test(name) ? name : JSON.stringify(name);
+    return `${docComment(schema.description)}readonly ${key}${isRequired ? '' : '?'}: ${type};`;
   });
-  return `{\n${[...fields, more].join('\n')}\n}`;
+  return `{\n${[...fields, extraField].join('\n')}\n}`;
 }
 
 function docComment(text: string | undefined): string {

@@ -6,10 +6,15 @@ import { FILES, readAbout, SETTINGS, writeFiles, type About } from './linux-file
 import type { Parts } from './parts.ts';
 
 const run = promisify(execFile);
-/** The names of rpm. */
+/** The name that rpm uses for each architecture, by Node's name. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'x86_64', arm64: 'aarch64' };
 
-/** Builds the package for Fedora, RHEL and openSUSE. @param work an empty folder. @returns the path of the package */
+/**
+ * Builds the package for Fedora, RHEL and openSUSE.
+ *
+ * @param work an empty folder
+ * @returns the path of the package
+ */
 export async function buildRpm(parts: Parts, work: string, destination: string): Promise<string> {
   const about = await readAbout();
   const architecture = ARCHITECTURES[parts.arch] ?? parts.arch;
@@ -22,7 +27,10 @@ export async function buildRpm(parts: Parts, work: string, destination: string):
   return join(destination, name);
 }
 
-/** The files are complete: nothing is compiled or stripped. rpm finds the libraries that Node needs. */
+/**
+ * Returns the text of the spec file. The files are packaged as they are, so nothing is compiled or stripped. rpm itself
+ * finds the libraries that Node needs.
+ */
 function specification({ version, summary, license, afterInstall, beforeRemoval }: About): string {
   return `%global debug_package %{nil}
 %global __os_install_post %{nil}
@@ -58,7 +66,7 @@ ${FILES.join('\n')}
 `;
 }
 
-/** rpm replaces what follows a percent sign. */
+/** Doubles the percent signs of a script, which rpm would otherwise expand as macros. */
 function escape(script: string): string {
   return script.replaceAll('%', '%%');
 }
