@@ -218,7 +218,10 @@ export const cancelTestRun = endpoint({
   responses: oneRun,
 });
 
-/** @throws Rejection `notFound`, also if the caller may not see it */
+/**
+ * Returns the test run with this id.
+ * @throws Rejection `notFound` if there is none, or if the caller may not see its project
+ */
 export function findTestRun(state: ClusterState, id: string, sees: Sees): TestRunRecord {
   const run = state.of(TestRunTables).testRuns.get(id);
   if (run === undefined || !sees(run.project)) throw new Rejection('notFound', `no test run has the id ${id}`);
@@ -229,6 +232,7 @@ const PLAIN_FILTERS = ['suite', 'branch', 'state', 'pipeline', 'group'] as const
 type FilterName = (typeof PLAIN_FILTERS)[number] | 'project' | 'job' | 'search' | 'cursor';
 type Filter = { readonly [Name in FilterName]?: string | undefined };
 
+/** Returns the listing of the test runs that match the filter and that the caller may see. */
 export function testRunListing(state: ClusterState, filter: Filter, sees: Sees): Listing<TestRunRecord> {
   const { by } = state.of(TestRunTables).testRuns;
   const { project, job, search, cursor } = filter;

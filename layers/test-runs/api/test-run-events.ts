@@ -4,7 +4,7 @@ import { toTestRunView } from './test-run-view.ts';
 export const testRunEvents: EventRules<'testRun'> = {
   view: ({ run }) => run && toTestRunView(run),
 
-  /** `job` is the job that started the run, and `group` that of its workers or of its pipeline. */
+  /** The filter `job` matches the job that started the run. `group` matches its group of workers or its pipeline. */
   matches({ id, run }, { kinds: _, sees, ...wanted }) {
     if (sees !== undefined && (run === null || !sees(run.project))) return false;
     const { project, job, group, pipeline } = run ?? {};

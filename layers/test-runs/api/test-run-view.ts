@@ -43,7 +43,7 @@ const attemptView = z.object({
   status: z.enum(['passed', 'failed', 'skipped']),
   ms: z.number(),
   machine: z.string().optional(),
-  repeat: z.literal(true).optional().describe('It ran again only together with other tests.'),
+  repeat: z.literal(true).optional().describe('The case ran again only because other tests were retried.'),
   message: z.string().optional(),
   output: z.string().optional(),
   attachments: z
@@ -53,7 +53,7 @@ const attemptView = z.object({
 
 export const testCaseView = z
   .object({
-    suite: z.string().describe('Its class or file, as in JUnit XML.'),
+    suite: z.string().describe('The class or file of the case, as in JUnit XML.'),
     name: z.string(),
     pool: z.string().describe('Empty without pools.'),
     file: z.string().optional(),
@@ -73,7 +73,7 @@ export type PastTestCaseView = Wire<typeof pastCaseView>;
 
 /** One page of the history of a case. */
 export interface TestHistoryPage extends Page<PastTestCaseView> {
-  /** The ids of the runs on this page whose results no reachable member has. Absent: none. */
+  /** The ids of the runs on this page whose results no reachable member has. Absent if there are none. */
   readonly missingRuns?: readonly string[] | undefined;
 }
 

@@ -3,29 +3,32 @@ import type { ConnectionOptions } from '../../../node/cli/flags/options.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { type CommandContext, connect, nodeAddresses } from '../../../node/cli/index.ts';
 
-interface PlaceOptions extends ConnectionOptions {
+interface ClusterChoiceOptions extends ConnectionOptions {
   readonly local?: true;
 }
 
 /**
- * Null: this machine runs the tests and stores the history. That applies without a cluster, and with the token of a job
- * without access to its project, which cannot upload files. A cluster that the user specified must be reachable.
+ * Returns a client of the cluster that runs the tests, or null if this machine runs them and stores the history. The
+ * result is null with `--local`, without a cluster, and with the token of a job that has no access to its project and
+ * so cannot upload files. A cluster that the user has specified is always chosen, so it must be reachable.
  */
-export async function chooseCluster(context: CommandContext, options: PlaceOptions): Promise<QuorateClient | null> {
+export async function chooseCluster(
+  context: CommandContext,
+  options: ClusterChoiceOptions,
+): Promise<QuorateClient | null> {
   const { QUORATE_URL: url } = context.env;
   if (options.local || lacksAccess(context, options)) return null;
   const isNamed = options.url !== undefined || Boolean(url);
-  return isNamed || (await isListening(new URL(nodeAddresses(context, options).join())))
-    ? connect(context, options)
-    : null;
+  const hasCluster = isNamed || (await isListening(new URL(nodeAddresses(context, options).join())));
+  return hasCluster ? connect(context, options) : null;
 }
 
-/** Whether the token is that of a job which has not asked for access to its project. */
+/** Returns whether the token belongs to a job that has not asked for access to its project. */
 export function lacksAccess({ env }: CommandContext, options: ConnectionOptions): boolean {
   return (options.token ?? env['QUORATE_TOKEN'])?.startsWith('qjob_') === true && env['QUORATE_ACCESS'] !== 'project';
 }
 
-/** Connects directly, because the client would retry for seconds. */
+/** Returns whether the address accepts connections. It uses a plain socket, as the client would retry for seconds. */
 function isListening({ hostname, port }: URL): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
   const socket = connectSocket(Number(port), hostname, () => resolve(true)).on('error', () => resolve(false));

@@ -17,9 +17,9 @@ import { type Output, plain, type Style } from '../../../node/cli/index.ts';
 import { printableLine } from './live-output.ts';
 import { needsNeighbours } from './repeat-command.ts';
 
-/** The report page has the rest. */
+/** How much the terminal shows. The HTML report has the rest. */
 const SHOWN = { firstLines: 20, lastLines: 40, lineLength: 1000, names: 50, attachments: 4, skipReasons: 10 };
-/** How frameworks print a test that has passed. */
+/** Matches the line with which a framework reports a test that has passed. */
 const PASSED_LINE = /\sPASSED +\[|^\s*(✓|✔|--- PASS:|\[ +OK \]) | \.\.\. ok$/;
 const RESULT_STYLES: Readonly<Record<RunReport['result'], Style>> = {
   passed: 'green',
@@ -33,10 +33,12 @@ const REMARK_HEADINGS: Readonly<Record<Remark['kind'], string>> = {
   duration: 'slowest tests:',
 };
 
+/** An event that is printed as one line of text, beside the results. */
 export type Warning = CoverageEvent | Extract<TestRunEvent, { readonly kind: 'notice' | 'historyFailed' }>;
 
 /** What the user can do after a run. */
 export interface NextSteps {
+  /** The command line that repeats the failed tests, or null if none has failed. */
   readonly repeat: string | null;
   /** The path of the HTML report. */
   readonly page: string;
@@ -51,7 +53,7 @@ export function describeEvent(event: Warning): string {
     case 'historyFailed':
       return `the history was not ${event.operation === 'read' ? 'read' : 'stored'}: ${event.reason}`;
     case 'coverageWritten': {
-      // Rounded down, so that 100% means all.
+      // The percentage is rounded down, so that 100% means that everything is covered.
       const percent = (Math.floor((1000 * event.covered) / event.total) / 10).toFixed(1);
       return `coverage: ${percent}% of ${formatCount(event.total, event.unit)}, in ${event.files.join(' and ')}`;
     }
@@ -62,6 +64,7 @@ export function describeEvent(event: Warning): string {
   }
 }
 
+/** Returns the text that is printed at the end of a run: remarks, notable cases, counts and next steps. */
 export function summaryOf(
   report: RunReport,
   { repeat, page, record }: NextSteps,
@@ -77,7 +80,7 @@ export function summaryOf(
     ...remarksByKind(report),
     ...skipsByReason(cases),
     ...(['flaky', 'quarantined', 'failed'] as const).flatMap((verdict) =>
-      listOf(cases, verdict, dirname(page), output),
+      verdictSection(cases, verdict, dirname(page), output),
     ),
     '',
     output.paint('bold', output.paint(RESULT_STYLES[result], `${result}: ${counts.join(', ')}`)),
@@ -99,7 +102,7 @@ function remarkLines({ kind, sources: [first = '', ...others], text }: Remark): 
   return [heading, ...linesOf(text).map((line) => `    ${line}`.trimEnd())];
 }
 
-/** The most frequent reason comes first. */
+/** Returns the lines that count the skipped cases by their reason, with the most frequent reason first. */
 function skipsByReason(cases: readonly CaseReport[]): readonly string[] {
   const skipped = cases.filter(({ verdict }) => verdict === 'skipped');
   if (skipped.length === 0) return [];
@@ -112,8 +115,11 @@ function skipsByReason(cases: readonly CaseReport[]): readonly string[] {
   return ['', 'skipped tests:', ...rows.map(({ count, reason }) => `  ${String(count).padStart(width)}  ${reason}`)];
 }
 
-/** The output of these cases was shown when they failed, so this has only their names, selectors and files. */
-function listOf(
+/**
+ * Returns the lines that list the cases with one verdict. Their output was shown when they failed, so the list has only
+ * their names, selectors and attachments.
+ */
+function verdictSection(
   cases: readonly CaseReport[],
   verdict: Verdict,
   folder: string,
@@ -130,12 +136,18 @@ function listOf(
   return all.length === 0 ? [] : ['', `${inWords(verdict)} tests:`, ...lines];
 }
 
-/** A title has the form of JUnit's names, which hardly any framework accepts as an argument. */
+/**
+ * Returns the line with the arguments that select a case. Its title cannot serve for this, because it has the form of
+ * JUnit's names, which hardly any framework accepts as an argument.
+ */
 function selectorLines({ selector = [] }: CaseReport): readonly string[] {
   return selector.length === 0 ? [] : [`    select: ${quoteWords(selector)}`];
 }
 
-/** @param folder that of the reports */
+/**
+ * Returns lines with the names and paths of the first few attachments.
+ * @param folder the folder of the reports
+ */
 export function attachmentLines(attachments: readonly Attachment[], folder: string): readonly string[] {
   const lines = attachments
     .slice(0, SHOWN.attachments)
@@ -144,12 +156,15 @@ export function attachmentLines(attachments: readonly Attachment[], folder: stri
   return omitted === 0 ? lines : [...lines, `    and ${omitted} more in the report`];
 }
 
-/** A case that stands for a whole file or command is named after it. */
+/** Returns the printable title of a case. A case that stands for a whole file or command has that name only once. */
 export function titleOf({ suite, name, pool }: Pick<CaseReport, 'suite' | 'name' | 'pool'>): string {
   return plain(caseTitle({ suite: suite === name ? '' : suite, name, pool }));
 }
 
-/** The indented message and output of a failure. That of a crash is the output of its whole batch. */
+/**
+ * Returns the message and output of a failure as indented lines. The output of a crash is that of its whole batch, so
+ * the lines about passed tests are left out.
+ */
 export function detailsOf(failure: CaseResult): readonly string[] {
   const isOfBatch = failure.outside === true || failure.suite === '';
   const lines = linesOf(plainAttemptText(failure).details).filter((line) => !(isOfBatch && PASSED_LINE.test(line)));
@@ -158,6 +173,7 @@ export function detailsOf(failure: CaseResult): readonly string[] {
   return lines.map((line) => `    ${plain(clipOutput(line, SHOWN.lineLength))}`.trimEnd());
 }
 
+/** Splits output into lines that are safe to print. Blank output has no lines. */
 export function linesOf(text: string): string[] {
   return text.trim() === '' ? [] : text.trimEnd().split('\n').map(printableLine);
 }

@@ -7,7 +7,7 @@ import type { Attachment } from '../../../src/testing/test.ts';
 import { writeWhole } from '../../../node/client/write-whole.ts';
 import { REPORT_FILES, safeAttachments } from '../run/results/report-files.ts';
 
-/** The output of a test cannot match, because its quotes are escaped. */
+/** Matches a `path` field in the JSON report. The output of a test cannot match, because its quotes are escaped. */
 const PATH_IN_JSON = /"path":("(?:[^"\\]|\\.)*")/g;
 
 /**
@@ -36,7 +36,10 @@ export async function downloadRun(
   return missing;
 }
 
-/** Unlike the recorded cases, the JSON report also names the files of batches. It may be too large to parse whole. */
+/**
+ * Returns the paths of the attachments that a JSON report names. Unlike the recorded cases, the report also names the
+ * files of batches. It is read line by line, because it may be too large to parse whole.
+ */
 async function readAttachmentPaths(report: string): Promise<ReadonlySet<string>> {
   await using file = await open(report);
   const attachments: Attachment[] = [];

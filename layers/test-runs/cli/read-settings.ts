@@ -14,7 +14,10 @@ const TARGET_SUCCESS_RATE = 0.999;
 
 type TestOptions = OptionsOf<typeof TEST>;
 
-/** @throws UsageError */
+/**
+ * Returns the settings of a run, from the command line and the Marathonfile that it names.
+ * @throws UsageError if they are invalid or contradict each other
+ */
 export async function readSettings(
   context: CommandContext,
   command: readonly string[],
@@ -90,7 +93,7 @@ function workersOf(options: TestOptions): WorkerSettings {
   };
 }
 
-/** The settings of the Marathonfile, if there is one, overridden by the flags. */
+/** Returns the settings of the Marathonfile, if there is one, overridden by the flags. */
 async function overrideMarathonfile({ env }: CommandContext, options: TestOptions): Promise<Settings> {
   const { file, filter = [], exclude = [], poolBy, suite, results, batchTimeout, outputTimeout } = options;
   for (const flag of ['retries', 'preventive', 'count'] as const) expectWithin(flag, options[flag], 'testRuns');

@@ -11,31 +11,36 @@ type TestOptions = OptionsOf<typeof TEST>;
 type Selection = Pick<TestOptions, 'split' | 'filter'>;
 type Mask = (text: string) => string;
 
-/** If the filter would be longer, the command repeats the whole run. */
+/** The maximum length of a `--filter` pattern. If it would be longer, the command repeats the whole run. */
 const FILTER_LENGTH = 600;
-/** What can follow a group or a function in the id of a test. */
+/** The pattern for what can follow the name of a group or a function in the id of a test. */
 const NAME_END = '($|[.: [])';
-/** The parameters in an id of pytest may differ between runs, for example if they contain the time. */
+/** Matches the parameters in an id of pytest. They may differ between runs, for example if they contain the time. */
 const PARAMETERS = /(?<=::\w+)\[.*$/s;
-/** The tests of a workspace begin with the label of their package. */
+/** Matches the label of a package, with which the tests of a workspace begin. */
 const LABEL = /^\[.*?\] /;
-/** The shell may have expanded a secret of any name into `--env`, so only values that are too short for one are shown. */
+/**
+ * Matches an assignment whose value is too short to be a secret. Only such values are shown, because the shell may have
+ * expanded a secret into a variable of any name.
+ */
 const SHORT_ASSIGNMENT = /^[^=]+=.{0,7}$/;
-/** The user and password of a URL, and what follows the name of a credential. */
+/** Matches the user and password of a URL, and the value that follows the name of a credential. */
 const CREDENTIALS =
   /(?<=:\/\/)[^/\s]+(?=@)|(?<=(?:token|secret|pass(?:word|wd)?|[-_]key)=|-(?:token|password|secret|key) |Bearer )(?:"[^"]*"|'[^']*'|\S+)/gi;
 const CREDENTIAL_FLAG = /^-.*(?:token|password|secret|key)$/i;
 
-/** The command line of a run, narrowed to its failures, and without credentials. Null: nothing has failed. */
+/**
+ * Returns the command line of a run, narrowed to its failures and without credentials, or null if nothing has failed.
+ */
 export function repeatCommand(report: RunReport, options: TestOptions, maskSecrets: Mask): string | null {
   const mask: Mask = (text) => maskSecrets(text).replaceAll(CREDENTIALS, '***');
   const failures = report.cases.filter(({ verdict }) => verdict === 'failed');
   if (failures.length === 0) return null;
-  // A filter that no longer matches must not pass.
+  // `--allow-empty` is dropped, because a filter that no longer matches must not pass.
   const { token: _token, prepareAgain: _again, allowEmpty: _empty, ...kept } = options;
   const listed = report.tests.map(({ test }) => test);
   const selection = selectionOf(testsToRepeat(failures, listed), listed, options, mask);
-  // With its name alone, a variable gets its value from the shell.
+  // A variable that is given only by its name gets its value from the shell.
   const env = options.env?.map((entry) =>
     SHORT_ASSIGNMENT.test(entry) && !CREDENTIAL.test(entry) ? entry : entry.replace(/=.*/s, ''),
   );
@@ -44,12 +49,15 @@ export function repeatCommand(report: RunReport, options: TestOptions, maskSecre
   return quoteWords(['quorate', 'test', ...flags, ...(command.length > 0 ? ['--'] : []), ...command].map(mask));
 }
 
-/** Whether it fails only after other tests of its batch. */
+/** Returns whether the case fails only after other tests of its batch. */
 export function needsNeighbours({ attempts }: CaseReport): boolean {
   return attempts.some(({ message }) => message?.includes(NEEDS_NEIGHBOURS));
 }
 
-/** A failure may depend on the other tests of its unit. One that no unit explains needs all tests. */
+/**
+ * Returns the tests of all units with a failure, because a failure may depend on the other tests of its unit. If a
+ * failure belongs to no unit or depends on its batch, it returns all tests.
+ */
 function testsToRepeat(failures: readonly CaseReport[], listed: readonly Test[]): readonly Test[] {
   const units = new Map<string | null, string>(listed.map(({ id, unit }) => [id, unit ?? id]));
   const failed = new Set(failures.map(({ test }) => units.get(test)));
@@ -58,8 +66,10 @@ function testsToRepeat(failures: readonly CaseReport[], listed: readonly Test[])
 }
 
 /**
- * `--filter` alone would divide files into tests. `--split file` prevents that, and with it the id of a test may become
- * that of its group. So the filter names the groups, with which both forms begin.
+ * Returns the flags that select `tests` among those that were listed, or no flags to run all of them.
+ *
+ * `--filter` alone would divide files into tests. `--split file` prevents that, but then the id of a test may become
+ * the id of its group. The filter therefore names the groups, with which both forms of the id begin.
  */
 function selectionOf(tests: readonly Test[], listed: readonly Test[], options: TestOptions, mask: Mask): Selection {
   if (tests.length === listed.length) return {};
@@ -81,11 +91,15 @@ function selectionOf(tests: readonly Test[], listed: readonly Test[], options: T
   return { ...(byGroup && { split: 'file' }), filter: [isExact ? pattern : pattern + NAME_END] };
 }
 
-/** Unlike `RegExp.escape`, this leaves paths readable. A dot also matches itself. */
+/**
+ * Escapes text for a regular expression. Unlike `RegExp.escape`, this leaves paths readable: dots stay as they are,
+ * because a dot also matches itself.
+ */
 function escaped(text: string): string {
   return text.replaceAll(/[\\^$*+?()[\]{}|]/g, '\\$&');
 }
 
+/** Returns the words of the command line that give an option this value. */
 function wordsOf(name: string, value: TestOptions[keyof TestOptions]): readonly string[] {
   const flag = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
   if (typeof value === 'boolean') return [value ? `--${flag}` : `--no-${flag}`];

@@ -12,9 +12,12 @@ const MODULE: Noun = ['module', 'modules'];
 const CLASS: Noun = ['class', 'classes'];
 const PART: Noun = ['part', 'parts'];
 
-/** The frameworks in which a listed test with a name is one case. In others it can have any number, such as subtests. */
+/**
+ * The frameworks in which a listed test with a name is exactly one case. In other frameworks it can have any number of
+ * cases, such as subtests.
+ */
 const LISTS_CASES = new Set(['pytest', 'unittest', 'django', 'gtest', 'ctest', 'nextest', 'android']);
-/** What is counted where the number of cases is known only at the end. */
+/** The noun for what the progress counts in each framework, if the number of cases is known only at the end. */
 const PARTS: Readonly<Record<string, Noun>> = {
   pytest: FILE,
   unittest: MODULE,
@@ -35,7 +38,7 @@ const PARTS: Readonly<Record<string, Noun>> = {
   command: ['command', 'commands'],
 };
 
-/** How far the tests of a run have got. A test is done with its first result, even if it is retried afterwards. */
+/** The progress of a run's tests. A test counts as done with its first result, even if it is retried afterwards. */
 export class RunStatus {
   readonly #listed: Listed;
   readonly #noun: Noun;
@@ -47,7 +50,10 @@ export class RunStatus {
   readonly #waiting = new Map<string, number>();
   readonly #pools = new Set<string>();
   #parts = 0;
-  /** The indexes of batches that have first results and have not ended. Their tests are open without a retry. */
+  /**
+   * The indexes of the batches that have reported first results but have not ended. Their tests are still open, which
+   * does not mean that they are retried.
+   */
   readonly #ending = new Set<number>();
   #isRetrying = false;
 
@@ -67,7 +73,9 @@ export class RunStatus {
     this.#parts += parts.size;
   }
 
-  /** `done` and `total` count listed tests, so that a bar also moves within a package. */
+  /**
+   * The number of tests with a result. Like `total`, it counts listed tests, so that a bar also moves within a package.
+   */
   get done(): number {
     return this.#results.size;
   }
@@ -76,7 +84,7 @@ export class RunStatus {
     return this.#tests.size * this.#pools.size;
   }
 
-  /** What runs where. */
+  /** Returns the line that announces what runs where. */
   headline(place: string): string {
     const { framework, tests, pools, workers } = this.#listed;
     const what = formatCount(this.#parts / pools.length, ...this.#noun);
@@ -88,7 +96,7 @@ export class RunStatus {
     ].join(', ');
   }
 
-  /** Failures come first, because a narrow terminal cuts the end. */
+  /** Returns the text beside the progress bar. Failures come first, because a narrow terminal cuts off the end. */
   describe(): string {
     const counts = (['failed', 'passed', 'skipped'] as const).filter((status) => this.#counts[status] > 0);
     const parts = `${this.#parts - this.#waiting.size}/${formatCount(this.#parts, ...this.#noun)}`;
@@ -99,11 +107,12 @@ export class RunStatus {
     ].join(', ');
   }
 
+  /** Returns whether the pool and all tests of the batch belong to this listing. */
   includes({ worker, tests }: Batch): boolean {
     return this.#pools.has(worker.pool) && tests.every(({ id }) => this.#tests.has(id));
   }
 
-  /** Whether all its tests have a result from an earlier batch. */
+  /** Returns whether all tests of the batch have a result from an earlier batch. */
   isRepetition({ worker, tests, isRetry }: Batch): boolean {
     return isRetry && tests.every(({ id }) => this.#results.has(keyOf(worker.pool, id)));
   }
@@ -116,7 +125,10 @@ export class RunStatus {
     }
   }
 
-  /** A test that has crashed or hung is among the failures of its batch, but not among its results. */
+  /**
+   * Records the end of a batch. A test that has crashed or hung is counted here, because it is among the failures of
+   * its batch, but not among its results.
+   */
   endBatch({ batch, failures, open }: Extract<TestRunEvent, { readonly kind: 'batchEnded' }>): void {
     const { pool } = batch.worker;
     const crashes = failures.filter(({ outside }) => outside);

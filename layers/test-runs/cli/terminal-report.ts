@@ -10,9 +10,9 @@ import { describeEvent, detailsOf, linesOf, summaryOf, titleOf, type Warning } f
 import { LiveOutput } from './live-output.ts';
 import { RunStatus } from './run-status.ts';
 
-/** Further failures get one line each. */
+/** The number of failures that are shown with their output. Further failures get one line each. */
 const DETAILED_FAILURES = 30;
-/** After this time, the user learns how to watch a step. */
+/** After preparation has taken this long, the user is told how to watch it. */
 const LONG_STEP_MS = 60_000;
 const UPLOAD_WORDS = { read: 'reading files', sent: 'uploading' };
 const STARTING = 'starting workers and listing tests';
@@ -21,9 +21,9 @@ type Event<Kind> = Extract<TestRunEvent, { readonly kind: Kind }>;
 
 export interface TerminalOptions extends QuietOption {
   readonly site: 'local' | 'cluster';
-  /** The command that repeats the failures, if there are any. */
+  /** Returns the command that repeats the failures, or null if there are none. */
   readonly repeat: (report: RunReport) => string | null;
-  /** Where the user finds the recorded run with this id. */
+  /** Returns the link or command with which the user finds the recorded run with this id. */
   readonly linkTo: (run: string) => string;
 }
 
@@ -40,11 +40,11 @@ export class TerminalReport implements Disposable {
   readonly #warnings: { readonly code: string; readonly detail: string }[] = [];
   /** The notices that are shown again after a failure. */
   readonly #reminders: string[] = [];
-  /** Of the running batches. Null: it repeats a command whose output was shown. */
+  /** The live output of each running batch, or null if the batch repeats a command whose output was already shown. */
   readonly #outputs = new Map<Batch, LiveOutput | null>();
-  /** What happens until the tests are listed. */
+  /** The text beside the progress until the tests are listed. */
   #phase = 'starting';
-  /** A script has one for itself, and one for each framework that it starts. */
+  /** One status for each listing. A script has one for itself, and one for each framework that it starts. */
   readonly #statuses: RunStatus[] = [];
   /** The status that has changed last. */
   #status: RunStatus | null = null;
@@ -99,13 +99,19 @@ export class TerminalReport implements Disposable {
     }
   }
 
-  /** Shows why the run has ended before its tests were listed. @param output that of the step that failed, if any did */
+  /**
+   * Shows why the run has ended before its tests were listed.
+   * @param output the output of the step that failed, if any did
+   */
   showEarlyFailure(output = ''): void {
     this.#print(this.#context.stderr, linesOf(output));
     this.#showReminders();
   }
 
-  /** With `--json`, an error is all that a run without a report prints, so its text includes the notices. */
+  /**
+   * Returns the text of an error. With `--json` the notices are appended, because the error is all that a run without a
+   * report prints.
+   */
   withNotices(error: string): string {
     const notices = this.#warnings.filter(({ code }) => code === 'notice').map(({ detail }) => detail);
     return this.#context.format === 'json' ? [error, ...notices].join('\n') : error;
@@ -182,9 +188,9 @@ export class TerminalReport implements Disposable {
     this.#status = this.#statusOf(batch);
     this.#status?.addResults(batch, results);
     this.#updateProgress();
-    // A test without a result of its own may run again. If its failure counts, the end of the batch brings it.
+    // A test without a result of its own may run again. If its failure counts, the end of the batch reports it.
     const own = [...results.values()].filter(({ isUncompleted, needsSuite }) => !isUncompleted && !needsSuite);
-    // More output of a command may follow its results.
+    // More live output may follow the results of a command, so its failures wait for the end of the batch.
     if (!this.#outputs.get(batch))
       this.#showFailures(
         batch,
@@ -207,7 +213,7 @@ export class TerminalReport implements Disposable {
     const failures = numberRepeated(cases.filter(({ status }) => status === 'failed'));
     const wasPrinted = Boolean(this.#outputs.get(batch)) && tests.length === 1;
     const isExplained = failures.length > 1 && failures.some(({ isSummary }) => isSummary);
-    // In Go, a subtest fails its parent, which has nothing to add.
+    // In Go, a failed subtest also fails its parent, which has nothing to add unless it has output.
     const parents = new Set(failures.map(({ name }) => name.slice(0, name.lastIndexOf('/') + 1)));
     for (const one of failures.filter(({ name, output }) => output || !parents.has(`${name}/`))) {
       if (isExplained && one.isSummary && !one.output) continue;
@@ -228,7 +234,10 @@ export class TerminalReport implements Disposable {
     this.#print(stdout, isDetailed ? ['', heading, ...detailsOf(one)] : [heading]);
   }
 
-  /** Some are found after the last batch, such as a coverage below its threshold. Workers may have found the same one. */
+  /**
+   * Shows the errors that belong to no test. Some are found only after the last batch, such as a coverage below its
+   * threshold. Each message is shown once, because several workers may have found the same error.
+   */
   #showErrorsOutsideOfTests({ cases, batches }: RunReport): void {
     const messages = new Set<string | undefined>();
     for (const one of cases.filter(({ test }) => test === null)) {
@@ -257,7 +266,7 @@ export class TerminalReport implements Disposable {
       text:
         report.cases.length > 0 ? () => summaryOf(report, { repeat: repeat(report), page, record }, stdout) : undefined,
     });
-    // `flush` reports the error.
+    // The error is not lost: `flush` returns this promise to the caller.
     this.#written.catch(() => undefined);
   }
 
@@ -275,17 +284,18 @@ export class TerminalReport implements Disposable {
     }
   }
 
-  /** Each text is printed once. */
+  /** Prints a notice on standard error, unless the same text was printed before. */
   #notify(text: string): void {
     const { stderr } = this.#context;
     if (!this.#shownNotices.has(text)) this.#print(stderr, [`${stderr.paint('dim', 'quorate:')} ${plain(text)}`]);
     this.#shownNotices.add(text);
   }
 
-  /** A failure of the stream is found when it is flushed. */
+  /** Prints lines in place of the progress bar. With `--json` it prints nothing. */
   #print(output: Output, lines: readonly string[]): void {
     if (this.#context.format === 'json' || lines.length === 0) return;
     this.#progress.clear();
+    // A failure of the stream is reported when the stream is flushed.
     output.line(lines.join('\n')).catch(() => undefined);
   }
 }

@@ -77,8 +77,9 @@ const RESULT_FLAGS = flagGroup('Results:', {
 });
 
 /**
- * A framework that prints its help runs no tests, so `quorate test flaky --help` is a question about Quorate. A command
- * for `--list` can be a test of a program's help, and `-h` before a value often names a host.
+ * Returns whether the command asks for the help of `quorate test`. A framework that prints its help runs no tests, so
+ * `quorate test flaky --help` is a question about Quorate. There are two exceptions: a command for `--list` can be a
+ * test of a program's help, and `-h` before a value often names a host.
  */
 function asksForHelp(words: readonly string[]): boolean {
   if (words.some((word) => /\{(tests?|file)\}/.test(word))) return false;

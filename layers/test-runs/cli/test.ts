@@ -14,6 +14,7 @@ const WITHOUT_ACCESS =
   'the tests run on one machine, because this job cannot use the cluster; submit it with "access": "project" (--access project), or add --local';
 const INTERRUPTED = interruptExitCode('SIGINT');
 
+/** Runs `quorate test`, and returns its exit code. */
 export const test: Action<typeof TEST> = async (context, { command }, options) => {
   const client = await chooseCluster(context, options);
   const site = client === null ? 'local' : 'cluster';

@@ -38,12 +38,13 @@ type QueryOptions = OptionsOf<typeof TESTS.subcommands.flaky>;
 
 interface ChosenHistory extends SuiteIdentity {
   readonly stored: StoredHistory;
-  /** For messages: `team/app (branch main) in the cluster`. */
+  /** The name of the history in messages, such as `team/app (branch main) in the cluster`. */
   readonly description: string;
 }
 
 const DEFAULT_ROWS = 20;
 
+/** The subcommands of `quorate tests`. */
 export const tests: Action<typeof TESTS> = {
   async list(context, _, options) {
     const { project, suite, branch, job, limit } = options;
@@ -176,7 +177,7 @@ function describeRun(run: TestRunView): string {
   ]);
 }
 
-/** The verdict and title of a case, with the output and the files of its first failure. */
+/** Returns the verdict and title of a case, with the output and the files of its first failure. */
 function caseLines(one: TestCaseView, folder = ''): readonly string[] {
   const failure = one.attempts.find(({ status }) => status === 'failed');
   const title = `${inWords(one.verdict)}: ${plain(caseTitle(one))}`;
@@ -194,7 +195,7 @@ function formatRunTime({ durationMs, startedAt }: TestRunView): string {
   return formatDuration(durationMs ?? Math.max(0, Date.now() - Date.parse(startedAt)));
 }
 
-/** The history that `quorate test` uses with the same flags. */
+/** Returns the history that `quorate test` would use with the same flags. */
 async function chooseHistory(context: ActionContext, options: QueryOptions): Promise<ChosenHistory> {
   const { suite, branch } = await identifySuite(await realpath(options.directory ?? '.'), context.env, options);
   const client = await chooseCluster(context, options);

@@ -39,8 +39,8 @@ import {
 import { StoredCases } from './stored-cases.ts';
 
 /**
- * Without `allow-same-origin`, a page has an origin of its own: its scripts can use neither the cookies nor the storage
- * of the API's origin. They cannot send requests or forms either.
+ * The content security policy of HTML files. Without `allow-same-origin`, a page has an origin of its own: its scripts
+ * can use neither the cookies nor the storage of the API's origin. They cannot send requests or forms either.
  */
 const PAGE_POLICY = [
   'sandbox allow-scripts allow-downloads',
@@ -57,7 +57,7 @@ export function testRunRoutes(core: Core, blobs: ServedBlobs): readonly Route[] 
   return [...readRoutes(core, stored), ...writeRoutes(core, blobs, stored)];
 }
 
-/** The list of test runs, and their cases, files and history. */
+/** Returns the routes that list test runs and read their cases, files and history. */
 function readRoutes({ state }: Pick<Core, 'state'>, stored: StoredCases): readonly Route[] {
   const findResults = (identity: Identity, id: string, consistency: Consistency): Promise<string | undefined> =>
     state.read(consistency, (now) => findTestRun(now, id, readableBy(identity)).results?.digest);
@@ -86,7 +86,10 @@ function readRoutes({ state }: Pick<Core, 'state'>, stored: StoredCases): readon
   ];
 }
 
-/** @param runs those of the page, and the next one if there is one */
+/**
+ * Returns one page of the results that a case had in earlier runs.
+ * @param runs the runs of the page, followed by the next run if there is one
+ */
 async function readHistory(
   stored: StoredCases,
   runs: readonly TestRunRecord[],
@@ -113,8 +116,9 @@ async function readHistory(
 }
 
 /**
- * The results of old runs give way when space runs out, which must not hide those of newer ones. Each member evicts its
- * own copy, so results that are gone here may still be on a member that is unreachable.
+ * Returns null if the error says that the results are gone, and throws it otherwise. The results of old runs give way
+ * when space runs out, which must not hide those of newer ones. Each member evicts its own copy, so results that are
+ * gone here may still be on a member that is unreachable.
  */
 function nullIfGone(error: unknown): null {
   if (error instanceof Rejection && error.code === 'gone') return null;
@@ -125,7 +129,7 @@ function readableBy(identity: Identity): Sees {
   return (project) => allowsIn(identity, 'jobs:read', project);
 }
 
-/** Other files stay downloads. */
+/** Returns the headers that let a browser show a page, picture, video or text. Other files stay downloads. */
 function headersFor(path: string): Headers {
   const shown = { 'content-disposition': 'inline' };
   if (extname(path) === '.html') {
@@ -135,7 +139,7 @@ function headersFor(path: string): Headers {
   return type === null ? {} : { ...shown, 'content-type': type === 'text/plain' ? `${type}; charset=utf-8` : type };
 }
 
-/** Recording and cancelling test runs. */
+/** Returns the routes that record and cancel test runs. */
 function writeRoutes(core: Core, blobs: ServedBlobs, stored: StoredCases): readonly Route[] {
   async function checkResults(digest: string): Promise<StoredResults> {
     const bytes = await expectContent(blobs, { digest, content: 'tree', parts: [] });
@@ -192,7 +196,10 @@ function writeRoutes(core: Core, blobs: ServedBlobs, stored: StoredCases): reado
   ];
 }
 
-/** @throws Rejection `notFound` unless the job is in the project of the run and had this attempt */
+/**
+ * Returns the attempt and the pipeline that a new run belongs to. The job defaults to the calling one.
+ * @throws Rejection `notFound` unless the job is in the project of the run and had this attempt
+ */
 async function findJobAndPipeline(
   core: Core,
   { principal }: Identity,
@@ -215,7 +222,7 @@ async function findJobAndPipeline(
   return { job: { id, attempt }, pipeline: await findPipeline(core, job) };
 }
 
-/** That of the job, or of the nearest job above it in the same project. */
+/** Returns the pipeline of the job, or of the nearest job above it in the same project, or null if there is none. */
 async function findPipeline(core: Core, first: JobView): Promise<GroupId | null> {
   let job: JobView | null = first;
   for (let depth = 0; job?.project === first.project && depth <= LIMITS.childDepth; depth += 1) {

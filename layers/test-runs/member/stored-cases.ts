@@ -14,6 +14,7 @@ import { concat } from '../../../node/blobs/bytes/index.ts';
 import { readDirectory } from '../../../node/blobs/trees/index.ts';
 import { type ServedBlobs, throwGone } from '../../../node/server/index.ts';
 
+/** Selects one page of the cases of a run. */
 export interface CaseQuery {
   readonly verdict?: readonly Verdict[] | undefined;
   readonly search?: string | undefined;
@@ -25,11 +26,11 @@ export interface CaseQuery {
   readonly cursor?: string | undefined;
 }
 
-/** The chunks that one page examines. They also limit its size. */
+/** The number of chunks that one page examines at most. This also limits the size of a page. */
 const CHUNKS_PER_PAGE = 16;
-/** The chunks of one run that are searched for a name. A case occurs once for each pool. */
+/** The number of chunks of one run that are searched for a name. A case occurs once for each pool. */
 const CHUNKS_PER_NAME = 16;
-/** Cases that are checked before other work has its turn: this thread also runs consensus. */
+/** The number of cases that are checked before other work has its turn, because this thread also runs consensus. */
 const CASES_PER_TURN = 200;
 
 /** Reads the trees with the results of test runs. Clients write them, so each chunk is limited and checked. */
@@ -42,7 +43,10 @@ export class StoredCases {
     this.#folders = new TreeFolders((name) => readDirectory(this, name));
   }
 
-  /** @param root as `sha256:…` @returns an empty folder if it does not exist */
+  /**
+   * Returns a folder of a results tree, or an empty folder if it does not exist.
+   * @param root the root of the tree, as `sha256:…`
+   */
   async folder(root: string, path: readonly string[]): Promise<Directory> {
     let folder = await this.#folders.get(parseName(root));
     for (const name of path) {
@@ -53,6 +57,7 @@ export class StoredCases {
     return folder;
   }
 
+  /** Returns one page of the cases that match the query. The page may be short or empty although more follow. */
   async page(root: string, query: CaseQuery): Promise<Page<TestCaseView>> {
     const { verdict, search, select, output, limit, cursor } = query;
     const indexed = query.case === undefined ? null : await this.#chunksWith(root, query.case);
@@ -77,7 +82,7 @@ export class StoredCases {
     return { items, nextCursor: null };
   }
 
-  /** The cases with this qualified name, without their output. None if the tree has no index. */
+  /** Returns the cases with this qualified name, without their output. It finds none if the tree has no index. */
   async named(root: string, name: string): Promise<readonly TestCaseView[]> {
     const found: TestCaseView[] = [];
     for (const chunk of (await this.#chunksWith(root, name)) ?? []) {
@@ -88,7 +93,7 @@ export class StoredCases {
     return found;
   }
 
-  /** The chunks that may contain a case with this qualified name. Null: the tree has no index. */
+  /** Returns the chunks that may contain a case with this qualified name, or null if the tree has no index. */
   async #chunksWith(root: string, name: string): Promise<readonly FileNode[] | null> {
     const index = (await this.folder(root, [])).files.find((file) => file.name === RESULTS_TREE.index);
     if (index === undefined) return null;
@@ -120,11 +125,12 @@ export class StoredCases {
 function parseCase(line: string): TestCaseView | null {
   try {
     const value: unknown = JSON.parse(line);
-    // The check reports every wrong element, which would take long for a list of thousands.
+    // The entries are counted first: the schema reports every wrong element, which is slow for a list of thousands.
     const { attempts } = value as { readonly attempts: readonly { readonly attachments?: readonly unknown[] }[] };
     const entries = attempts.reduce((sum, { attachments = [] }) => sum + 1 + attachments.length, 0);
     return entries <= LIMITS.testRunCaseEntries ? testCaseView.parse(value) : null;
   } catch {
+    // The line is not a valid case, which the caller reports as damage.
     return null;
   }
 }

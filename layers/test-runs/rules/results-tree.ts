@@ -13,19 +13,23 @@ import { VERDICTS } from './test-run.ts';
  */
 export const RESULTS_TREE = { cases: 'cases', index: 'index', files: 'files' } as const;
 
+/** Identifies a chunk of cases within a results tree. */
 export interface ChunkPlace {
   readonly verdict: Verdict;
-  /** From 0, among the chunks of the verdict. */
+  /** The position among the chunks of the verdict, counted from 0. */
   readonly number: number;
 }
 
 const NUMBER_DIGITS = 6;
-/** In big endian: the hash of the name in 4 bytes, the place of the verdict in 1, and the number of the chunk in 3. */
+/**
+ * The size of an entry of the index. It has, in big endian, the hash of a name in 4 bytes, the position of the verdict
+ * in `VERDICTS` in 1 byte, and the number of the chunk in 3 bytes.
+ */
 const INDEX_ENTRY_BYTES = 8;
-/** A test may have several cases. */
+/** The largest index that is read. It has room for four entries per test, because a test may have several cases. */
 export const INDEX_BYTES_MAX = 4 * LIMITS.tests * INDEX_ENTRY_BYTES;
 
-/** Only formats that cannot contain scripts. HTML and SVG are therefore missing. */
+/** The media types of formats that cannot contain scripts, by extension. HTML and SVG are therefore missing. */
 const INERT_TYPES: Readonly<Record<string, string>> = {
   '.png': 'image/png',
   '.jpg': 'image/jpeg',
@@ -44,7 +48,10 @@ export function chunkName({ verdict, number }: ChunkPlace): string {
   return `${verdict}-${String(number).padStart(NUMBER_DIGITS, '0')}`;
 }
 
-/** @param entries the qualified name of each case, with its chunk */
+/**
+ * Returns the content of the file `index`.
+ * @param entries the qualified name of each case, with its chunk
+ */
 export function encodeIndex(entries: readonly (readonly [string, ChunkPlace])[]): Uint8Array<ArrayBuffer> {
   const view = new DataView(new ArrayBuffer(entries.length * INDEX_ENTRY_BYTES));
   for (const [at, [name, { verdict, number }]] of entries.entries()) {
@@ -54,7 +61,7 @@ export function encodeIndex(entries: readonly (readonly [string, ChunkPlace])[])
   return new Uint8Array(view.buffer);
 }
 
-/** The names of the first `limit` chunks that may contain a case with this qualified name. */
+/** Returns the names of the first `limit` chunks that may contain a case with this qualified name. */
 export function findInIndex(index: Uint8Array, name: string, limit: number): ReadonlySet<string> {
   const view = new DataView(index.buffer, index.byteOffset, index.length);
   const wanted = hash32(name);
@@ -70,7 +77,9 @@ export function findInIndex(index: Uint8Array, name: string, limit: number): Rea
   );
 }
 
-/** Null: the file must be offered as a download. */
+/**
+ * Returns the media type with which a browser can safely show the file, or null if it must be offered as a download.
+ */
 export function inertMediaType({ path }: Pick<Attachment, 'path'>): string | null {
   return INERT_TYPES[path.slice(path.lastIndexOf('.')).toLowerCase()] ?? null;
 }

@@ -19,7 +19,7 @@ import { detectNextest } from './frameworks/rust/nextest.ts';
 
 const ASSIGNMENT = /^[A-Za-z_]\w*=/;
 
-/** By their names for `--framework`, in the order in which they are tried. */
+/** The detector of each framework, by its name for `--framework`, in the order in which they are tried. */
 const FRAMEWORKS: Readonly<Record<string, Detect>> = {
   pytest: detectPytest,
   unittest: detectUnittest,
@@ -39,7 +39,10 @@ const FRAMEWORKS: Readonly<Record<string, Detect>> = {
   gtest: detectGoogleTest,
 };
 
-/** @throws UsageError if the framework is unknown, or the flags contradict each other */
+/**
+ * Returns the framework that lists and runs the tests of a command.
+ * @throws UsageError if the framework is unknown, or the flags contradict each other
+ */
 export async function detectFramework(request: FrameworkRequest): Promise<Framework> {
   const { name, list } = request;
   const command = ASSIGNMENT.test(request.command[0] ?? '') ? ['env', ...request.command] : request.command;

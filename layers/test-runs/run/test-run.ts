@@ -40,11 +40,11 @@ import type { SiteRequest } from './workers/site-request.ts';
 import { type Site, StepFailed, WorkerLost } from './workers/workspace.ts';
 
 export interface TestRunDependencies {
-  /** Null: the tests run on this machine, which also stores the history. */
+  /** The cluster that runs the tests, or null if they run on this machine, which then also stores the history. */
   readonly client: QuorateClient | null;
-  /** Records the run although the tests run on this machine. Absent: `client` does. */
+  /** The cluster that records a run whose tests run on this machine. It is used only if `client` is null. */
   readonly recordsWith?: QuorateClient | null;
-  /** Local workers inherit it. It also determines the branch and the folder of the local history. */
+  /** The user's variables. Local workers inherit them, and they determine the branch and the local history's folder. */
   readonly env: NodeJS.ProcessEnv;
   readonly onEvent: TestRunListener;
 }
@@ -59,10 +59,10 @@ export interface TestRun extends AsyncDisposable, SuiteIdentity {
   readonly framework: Framework;
   readonly quarantine: Pick<SchedulerOptions, 'isQuarantined'>;
   readonly targets: ReportTargets;
-  /** The job in which it was started. */
+  /** The job in which the run was started, if any. */
   readonly job: JobView | null;
   readonly secrets: RunSecrets;
-  /** Null: it is not recorded. */
+  /** The cluster that records the run, or null if it is not recorded. */
   readonly recordsWith: QuorateClient | null;
 }
 
@@ -107,7 +107,10 @@ export async function openTestRun(dependencies: TestRunDependencies, given: Test
   return { ...run, ...around, [Symbol.asyncDispose]: () => owned.disposeAsync() };
 }
 
-/** A PATH that the user gives to the workers must not lead to another program than the command has named. */
+/**
+ * Puts the folders of the command's programs first in a PATH that the user gives to the workers. That PATH must not
+ * lead to another program than the command has named.
+ */
 function withProgramFolders(settings: TestRunSettings, { programFolders }: LocatedProject): TestRunSettings {
   const { env } = settings.workers;
   if (env?.['PATH'] === undefined) return settings;
@@ -115,7 +118,10 @@ function withProgramFolders(settings: TestRunSettings, { programFolders }: Locat
   return { ...settings, workers: { ...settings.workers, env: { ...env, PATH } } };
 }
 
-/** Without the spec of its job, a run does not know what to mask. */
+/**
+ * Finds the enclosing job and its secrets. If that fails, a local run is not recorded, because without the spec of its
+ * job it does not know what to mask.
+ */
 async function surroundingsOf(
   dependencies: TestRunDependencies,
 ): Promise<Pick<TestRun, 'job' | 'secrets' | 'recordsWith'>> {
@@ -141,7 +147,7 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
   const { dependencies, settings, suite, branch, targets, secrets } = run;
   const history =
     settings.history === 'use' ? openHistory(dependencies, { suite, branch, project: settings.project }) : null;
-  // It is read while the files are sent, and a failure is thrown after that.
+  // The history is read while the files are sent, and a failure is thrown where it is awaited.
   history?.catch(() => undefined);
   const coverage = new CoverageMerger();
   await using cleanup = new AsyncDisposableStack();
@@ -187,7 +193,7 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
   }
 }
 
-/** Someone has cancelled the run through the API before its tests were listed. */
+/** The run was cancelled through the API before its tests were listed. */
 export class RunCancelled extends Error {}
 
 function recorderOf(run: TestRun, onEvent: TestRunListener): RunRecorder | null {
@@ -200,7 +206,7 @@ function recorderOf(run: TestRun, onEvent: TestRunListener): RunRecorder | null 
   return new RunRecorder({ client, secrets, onEvent }, origin);
 }
 
-/** The record passes only if the command does. */
+/** Returns the result to record. It is `passed` only if `quorate test` also succeeds. */
 function endOf({ result, cases }: RunReport, allowsEmpty: boolean): RunEnd {
   if (result !== 'passed') return { result };
   if (cases.length === 0 && !allowsEmpty) return { result: 'incomplete', problem: 'there are no tests to run' };
@@ -217,7 +223,7 @@ interface Executed {
   readonly results: RunReport;
   /** Whether the next run is compared with this one, to find the tests that it has lost. */
   readonly isBaseline: boolean;
-  /** Whether it passes without tests. */
+  /** Whether the run passes without tests. */
   readonly allowsEmpty: boolean;
 }
 
@@ -319,7 +325,8 @@ function quarantineNotices(results: RunResults): readonly string[] {
 
 /**
  * Reports the tests that ran last time and not now, and fails the run if it exceeds `--max-skipped`.
- * @returns whether the run can be the baseline of the next. One that exceeds the limit cannot, or repeating it would pass
+ * @returns whether the run can be the baseline of the next. A run that exceeds the limit cannot, because repeating it
+ * would then pass
  */
 function checkLostTests(run: TestRun, results: RunResults, history: SuiteHistory | null): boolean {
   const report = results.report();
@@ -339,7 +346,10 @@ function checkLostTests(run: TestRun, results: RunResults, history: SuiteHistory
   return excess === null;
 }
 
-/** Runs with another command or other filters are meant to have other tests, so only those with equal ones are compared. */
+/**
+ * Returns a hash of what selects the tests of a run. Only runs with equal hashes are compared, because another command
+ * or other filters are meant to have other tests.
+ */
 function selectionOf({ settings }: TestRun): string {
   const { command, list, patterns, marathonFilters, poolBy, android } = settings;
   return shortHash(

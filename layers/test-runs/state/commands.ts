@@ -53,9 +53,9 @@ import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { compareTestRuns, TestRunTables } from './tables.ts';
 import { putTestRun, removeTestRun } from './test-runs.ts';
 
-/** A `group` or `results` of null keeps the previous one. */
+/** An update of a test run. A `group` or `results` of null keeps the previous one. */
 export interface Progress extends TestRunProgress {
-  /** Null: the run continues. */
+  /** The result that ends the run, or null if the run continues. */
   readonly result: TestRunResult | null;
 }
 
@@ -184,7 +184,10 @@ export const cancelTestRun = defineLogCommand({
   },
 });
 
-/** Cancelling a run cancels its group, so a job can name only a group that it may cancel. */
+/**
+ * Checks that a job may record a run with this group. Cancelling a run cancels its group, so a job can name only a
+ * group that it may cancel.
+ */
 function permitTestWorkers(
   state: ClusterState,
   caller: JobCaller,
@@ -205,7 +208,7 @@ export function testRunWithKey(
     .find((run) => run.project === project);
 }
 
-/** The results of a run are kept under a name. */
+/** Returns the content name under which a command keeps the results of a run, or null if it has no results. */
 function keptResults(
   run: Pick<TestRunRecord, 'id' | 'project'> | undefined,
   progress: Progress | null,
@@ -214,7 +217,10 @@ function keptResults(
   return name === null ? null : { kind: 'names', set: [name], deleted: [] };
 }
 
-/** The page of a pipeline shows the test reports of its jobs, so they must not expire first. */
+/**
+ * Returns how long a run of a pipeline must stay. The page of a pipeline shows the test reports of its jobs, so they
+ * must not expire first.
+ */
 function stayWithPipeline(state: ClusterState, { pipeline: id }: TestRunOrigin): Pick<TestRunRecord, 'keptUntil'> {
   const pipeline = id === null ? undefined : ownerOfGroup(state, id);
   if (pipeline === undefined || !clusterHas(state, 'testRunsStayWithPipeline')) return {};
@@ -227,7 +233,7 @@ function refuseOtherOrigin(known: TestRunOrigin, given: TestRunOrigin): Refusal 
   return refuse('conflict', 'key: another test run of the project has this key', 'key');
 }
 
-/** A run that is still to be recorded ends with the attempt that started it. */
+/** Refuses an open run whose attempt is not running, because an open run must end with the attempt that started it. */
 function refuseEndedJob({ jobs }: ClusterState, { job: started }: TestRunRecord): Refusal | null {
   if (started === null) return null;
   const job = jobs.get(started.id);
@@ -271,7 +277,10 @@ function cancelTestWorkers(changes: ChangeSet, id: GroupId | null, by: string): 
   if (group !== undefined && group.state !== 'finished') changes.cancelGroup(group, by);
 }
 
-/** Removes a run of the project that has most: the least recently changed of those that have ended, or else of all. */
+/**
+ * Removes one run if the table is full. It belongs to the project with the most runs, and is the least recently changed
+ * of those that have ended, or else of all.
+ */
 function makeRoom(changes: ChangeSet): void {
   const { holdings } = changes.state;
   const { testRuns } = changes.state.of(TestRunTables);

@@ -8,7 +8,7 @@ declare module '../../../src/state/tables/layer-types.ts' {
     readonly testRuns: TestRunTables;
   }
   interface LayerEvents {
-    /** A null run is gone. */
+    /** A change of a test run. `run` is null if it was removed. */
     readonly testRuns: { readonly kind: 'testRun'; readonly id: string; readonly run: TestRunRecord | null };
   }
 }
@@ -27,18 +27,18 @@ const TEST_RUN_INDEXES = {
 } satisfies Rules<TestRunRecord>;
 
 export class TestRunTables {
-  /** Key: the id. When a running one is due, `clock` marks it as lost instead of removing it. */
+  /** The test runs by their ids. When a running one is due, `clock` marks it as lost instead of removing it. */
   readonly testRuns = new Table<'testRun', string, TestRunRecord>('testRun', {
     counts: [{ limit: 'recordedTestRuns', projectOf: ({ project }) => project }],
     event: (id, run) => ({ kind: 'testRun', id, run }),
     expiresAt: dueTimeOf,
     isHistory: true,
   }).withIndexes(TEST_RUN_INDEXES);
-  /** The ids of the open test runs of a job, which end with its attempt. Key: the job id. */
+  /** The ids of the open test runs of each job, by the id of the job. They end with its attempt. */
   readonly openTestRuns = new Table<'openTestRuns', string, { readonly ids: readonly string[] }>('openTestRuns');
 }
 
-/** The least recently changed run gives way first, and running ones give way last. */
+/** Orders runs by when they give way: the least recently changed first, and running ones last. */
 export function compareTestRuns(a: TestRunRecord, b: TestRunRecord): number {
   const order = Number(a.state === 'running') - Number(b.state === 'running') || a.changedAt - b.changedAt;
   return order || compareText(a.id, b.id);

@@ -4,6 +4,7 @@ import type { ChangeSet } from '../../../src/state/index.ts';
 import { asLost, nameOfResults, type TestRunRecord } from '../rules/test-run.ts';
 import { TestRunTables } from './tables.ts';
 
+/** Stores a run, and keeps the list of its job's open runs up to date. */
 export function putTestRun(changes: ChangeSet, run: TestRunRecord): void {
   changes.put(changes.state.of(TestRunTables).testRuns, run.id, run);
   noteAtJob(changes, run);
@@ -17,14 +18,14 @@ export function removeTestRun(changes: ChangeSet, run: TestRunRecord): void {
   noteAtJob(changes, { ...run, isOpen: false });
 }
 
-/** A running test run whose time has come is marked as lost, and any other is removed. */
+/** Handles a run whose time has come: a running one is marked as lost, and any other is removed. */
 export function expireTestRun(changes: ChangeSet, id: string): void {
   const run = changes.state.of(TestRunTables).testRuns.get(id);
   if (run?.state === 'running') putTestRun(changes, asLost(run, 'its program stopped reporting', changes.now.at));
   else if (run !== undefined) removeTestRun(changes, run);
 }
 
-/** The open test runs of a job end with its attempt. */
+/** Closes the open test runs of a job whose attempt has ended. Those that were still running become lost. */
 export function closeTestRunsOf(changes: ChangeSet, job: JobId): void {
   const { testRuns, openTestRuns } = changes.state.of(TestRunTables);
   for (const id of openTestRuns.get(job)?.ids ?? []) {

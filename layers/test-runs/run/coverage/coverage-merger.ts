@@ -22,10 +22,11 @@ export class CoverageMerger {
   readonly #problems: string[] = [];
 
   /**
-   * Calls may overlap: each file is read to its end first, and then merged in one step.
+   * Adds the coverage files of a step. Calls may overlap: each file is read to its end first, and then merged at once.
    * @param subfolder where the step has run, relative to the folder of the user's command
    */
   async add({ folder, root }: StepResult, subfolder = '.'): Promise<void> {
+    // A folder that cannot be read counts as having no coverage, which must not fail the run.
     for (const entry of await readdir(folder, { withFileTypes: true }).catch(() => [])) {
       if (!entry.isFile() || !entry.name.startsWith('coverage')) continue;
       await this.#addFile(join(folder, entry.name), root, subfolder).catch(({ message }: Error) => {
@@ -34,7 +35,7 @@ export class CoverageMerger {
     }
   }
 
-  /** Takes what a tool has merged itself instead of our sums, for the source files that it names. */
+  /** Replaces the sums with the coverage that a tool has merged itself, for the source files that the tool names. */
   async replace(merged: StepResult, subfolder = '.'): Promise<void> {
     const own = new CoverageMerger();
     await own.add(merged, subfolder);
@@ -46,16 +47,17 @@ export class CoverageMerger {
     this.#problems.push(...own.#problems);
   }
 
-  /** @returns no events if no batch had coverage */
+  /** Writes the merged reports, and returns the events that describe them. There are none if no batch had coverage. */
   async write(folder: string): Promise<readonly (CoverageEvent | Notice)[]> {
     const lines = tally(Array.from(this.#lines.values(), (file) => file.lines));
     const lineFiles = {
       [REPORT_FILES.lcov]: lcovText(this.#lines),
       [REPORT_FILES.cobertura]: coberturaXml(this.#lines),
     };
+    const goFiles = { [REPORT_FILES.goProfile]: this.#go.text() };
     return [
-      ...(await publish(folder, lineFiles, lines, 'line')),
-      ...(await publish(folder, { [REPORT_FILES.goProfile]: this.#go.text() }, this.#go.statements(), 'statement')),
+      ...(await writeCoverage(folder, lineFiles, lines, 'line')),
+      ...(await writeCoverage(folder, goFiles, this.#go.statements(), 'statement')),
       ...(this.#problems.length > 0 ? [{ kind: 'coverageIncomplete', problems: this.#problems } as const] : []),
       ...this.#branchNotices(),
     ];
@@ -88,7 +90,7 @@ export class CoverageMerger {
   }
 }
 
-async function publish(
+async function writeCoverage(
   folder: string,
   files: Readonly<Record<string, Iterable<string>>>,
   { covered, total }: Tally,

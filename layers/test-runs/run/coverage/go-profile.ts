@@ -3,10 +3,13 @@ import { addHits, sortedByKey, type Tally } from './line-coverage.ts';
 /** The merged files of `go test -coverprofile`. */
 export class GoProfile {
   #mode: string | undefined;
-  /** Hits by `FILE:FROM,TO STATEMENTS`. */
+  /** The hit count of each block, by `FILE:FROM,TO STATEMENTS`. */
   readonly #blocks = new Map<string, number>();
 
-  /** @throws Error if the profile is damaged; then nothing of it is added */
+  /**
+   * Adds the profile of one batch.
+   * @throws Error if the profile is damaged; then nothing of it is added
+   */
   async add(lines: AsyncIterable<string>, root: string): Promise<void> {
     const blocks = new Map<string, number>();
     let mode: string | undefined;
@@ -38,7 +41,7 @@ export class GoProfile {
   }
 }
 
-/** Without the leading `./`, Go would interpret the path as a package. */
+/** Returns a path relative to the root if it is inside. It begins with `./`, or Go would interpret it as a package. */
 function relativeTo(root: string, path: string): string {
   return path.startsWith(`${root}/`) ? `.${path.slice(root.length)}` : path;
 }

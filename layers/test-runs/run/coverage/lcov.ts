@@ -8,7 +8,10 @@ interface Section {
   readonly declared: Map<string, number[]>;
 }
 
-/** @throws Error if the file is damaged */
+/**
+ * Parses the lines of an LCOV file.
+ * @throws Error if the file is damaged
+ */
 export async function readLcov(lines: AsyncIterable<string>): Promise<LineCoverage> {
   const coverage: LineCoverage = new Map();
   let section: Section | null = null;
@@ -22,7 +25,10 @@ export async function readLcov(lines: AsyncIterable<string>): Promise<LineCovera
   return coverage;
 }
 
-/** Totals are computed again. `FNL` and `FNA` replace `FN` and `FNDA` since LCOV 2.2. */
+/**
+ * Adds one record to its source file. Totals are ignored, because they are computed again. `FNL` and `FNA` replace `FN`
+ * and `FNDA` since LCOV 2.2.
+ */
 function readRecord({ file, declared }: Section, kind: string, [first = '', ...rest]: readonly string[]): void {
   switch (kind) {
     case 'DA':
@@ -50,6 +56,7 @@ function readRecord({ file, declared }: Section, kind: string, [first = '', ...r
   }
 }
 
+/** Yields the coverage as an LCOV file, piece by piece. */
 export function* lcovText(coverage: LineCoverage): Generator<string, void> {
   for (const [path, file] of sortedByKey(coverage)) {
     const functions = sortedByKey(file.functions);

@@ -1,3 +1,4 @@
+/** How many lines, branches or statements there are, and how many of them ran. */
 export interface Tally {
   readonly covered: number;
   readonly total: number;
@@ -5,18 +6,22 @@ export interface Tally {
 
 /** How often the parts of one source file ran. */
 export class FileCoverage {
-  /** Hits by the number of the line. */
+  /** The hit count of each line, by its number. */
   readonly lines = new Map<number, number>();
-  /** Hits by `LINE,NAME`. */
+  /** The hit count of each function, by `LINE,NAME`. */
   readonly functions = new Map<string, number>();
-  /** Hits by `LINE,BLOCK,BRANCH`. */
+  /** The hit count of each branch, by `LINE,BLOCK,BRANCH`. */
   readonly namedBranches = new Map<string, number>();
-  /** By the number of the line, from formats that do not identify the branches that were taken. */
+  /**
+   * The tally of each line's branches, by its number, from formats that do not identify the branches that were taken.
+   */
   readonly #branchCounts = new Map<number, Tally>();
   /** False once data was merged whose branches cannot be matched with the earlier ones. */
   hasExactBranches = true;
 
-  /** Two batches may have taken the same branches, so only the higher count is certain. */
+  /**
+   * Keeps the higher count for a line. Counts cannot be added, because two batches may have taken the same branches.
+   */
   addBranchCount(line: number, count: Tally): void {
     if (count.total > 0 && count.covered >= (this.#branchCounts.get(line)?.covered ?? 0))
       this.#branchCounts.set(line, count);
@@ -30,7 +35,10 @@ export class FileCoverage {
     for (const [line, count] of other.#branchCounts) this.addBranchCount(line, count);
   }
 
-  /** A merge is inexact if the reports list different branches, or have only partial counts for the same line. */
+  /**
+   * Returns whether the branches can be merged exactly. They cannot if the reports list different branches, or if both
+   * have only a partial count for the same line.
+   */
   #matchesBranchesOf(other: FileCoverage): boolean {
     const isPartial = (count?: Tally): boolean =>
       count !== undefined && count.covered > 0 && count.covered < count.total;
@@ -43,7 +51,10 @@ export class FileCoverage {
     );
   }
 
-  /** Hits by `LINE,BLOCK,BRANCH`. Branches that were only counted are numbered, the covered ones first. */
+  /**
+   * Returns the hit count of each branch, by `LINE,BLOCK,BRANCH`. Branches that were only counted get numbers, the
+   * covered ones first.
+   */
   branches(): ReadonlyMap<string, number> {
     if (this.namedBranches.size > 0) return this.namedBranches;
     const numbered = new Map<string, number>();
@@ -53,9 +64,10 @@ export class FileCoverage {
   }
 }
 
-/** By the path of the source file. */
+/** The coverage of each source file, by its path. */
 export type LineCoverage = Map<string, FileCoverage>;
 
+/** Returns the coverage of a source file, and adds an empty one if there is none yet. */
 export function fileIn(coverage: LineCoverage, path: string): FileCoverage {
   return coverage.getOrInsertComputed(path, () => new FileCoverage());
 }
@@ -64,17 +76,21 @@ export function addHits<Key>(counts: Map<Key, number>, key: Key, hits: number): 
   counts.set(key, (counts.get(key) ?? 0) + hits);
 }
 
+/** Counts the entries of these maps of hit counts, and those that were hit. */
 export function tally(counts: readonly ReadonlyMap<unknown, number>[]): Tally {
   const hits = counts.flatMap((count) => [...count.values()]);
   return { covered: hits.filter((count) => count > 0).length, total: hits.length };
 }
 
-/** The order of the output must not depend on which batch ended first. */
+/** Returns the entries sorted by key, so that the output does not depend on which batch ended first. */
 export function sortedByKey<Key extends string | number, Value>(map: ReadonlyMap<Key, Value>): [Key, Value][] {
   return [...map].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** The negative counts that gcov and V8 sometimes report become 0. @throws Error if it is not a whole number */
+/**
+ * Parses a count. The negative counts that gcov and V8 sometimes report become 0.
+ * @throws Error if the text is not a whole number
+ */
 export function parseCount(text = ''): number {
   if (text === '' || !Number.isInteger(Number(text))) throw new Error('a count is missing or is not a number');
   return Math.max(0, Number(text));

@@ -12,7 +12,7 @@ import {
   type Tally,
 } from './line-coverage.ts';
 
-/** Each becomes a record of LCOV, so a damaged count could fill the memory. */
+/** Each branch becomes a record of LCOV, so without this limit a damaged count could fill the memory. */
 const BRANCHES_PER_LINE_MAX = 65_536;
 
 interface Totals {
@@ -20,7 +20,10 @@ interface Totals {
   readonly branches: Tally;
 }
 
-/** Reads Cobertura or JaCoCo XML. @throws Error if the file is damaged or has another format */
+/**
+ * Reads Cobertura or JaCoCo XML.
+ * @throws Error if the file is damaged or has another format
+ */
 export async function readXmlCoverage(file: string): Promise<LineCoverage> {
   const coverage: LineCoverage = new Map();
   let reader: XmlReader | undefined;
@@ -34,7 +37,7 @@ export async function readXmlCoverage(file: string): Promise<LineCoverage> {
 
 function readerFor(root: string, { generated }: Attributes, coverage: LineCoverage): XmlReader {
   if (root === 'report') return jacocoReader(coverage);
-  // Clover has the same root, with this attribute.
+  // Clover's root element has the same name, but only it has the attribute `generated`.
   if (root === 'coverage' && generated === undefined) return coberturaReader(coverage);
   throw new Error('it is neither Cobertura nor JaCoCo XML');
 }
@@ -61,12 +64,18 @@ function coberturaReader(coverage: LineCoverage): XmlReader {
   };
 }
 
-/** The format does not say which of several source folders has a file. */
+/**
+ * Returns the path of a source file. With several source folders the name stays as it is, because the format does not
+ * say which of them has the file.
+ */
 function pathIn([source = '', ...others]: readonly string[], filename: string): string {
   return others.length > 0 || isAbsolute(filename) ? filename : join(source.trim(), filename);
 }
 
-/** JaCoCo counts covered (`c`) and missed (`m`) instructions (`i`) and branches (`b`), but no hits. */
+/**
+ * Returns a reader of JaCoCo XML, which counts covered (`c`) and missed (`m`) instructions (`i`) and branches (`b`),
+ * but no hits.
+ */
 function jacocoReader(coverage: LineCoverage): XmlReader {
   let folder = '';
   let file: FileCoverage | undefined;
@@ -86,7 +95,7 @@ function checkedBranches(covered: number, total: number): Tally {
   return { covered, total };
 }
 
-/** Each folder is a package, and each file a class. */
+/** Yields the coverage as Cobertura XML, in which each folder is a package and each file a class. */
 export function* coberturaXml(coverage: LineCoverage): Generator<string, void> {
   const totals = sumCoverage([...coverage.values()]);
   const root = startTag('coverage', {

@@ -2,12 +2,16 @@ import type { BatchOutcome } from '../../../../src/testing/batch-outcome.ts';
 import type { Attachment, CaseResult } from '../../../../src/testing/test.ts';
 import type { Recording } from '../frameworks/common/framework.ts';
 
+/** Returns whether the screen recording of a batch must be kept. */
 export function needsVideo({ results, end, unfinished }: BatchOutcome, { keeps }: Recording): boolean {
   if (end === 'timedOut' || unfinished !== undefined) return true;
   return results.values().some(({ cases }) => cases.some((one) => getsVideo(one, keeps)));
 }
 
-/** A test that has not ended has no case yet, and gets the diagnostics of its batch. */
+/**
+ * Attaches the videos to the cases that keep them. They are also added to the diagnostics of the batch, for a test that
+ * has not ended and so has no case yet.
+ */
 export function attachVideos(outcome: BatchOutcome, videos: readonly Attachment[], { keeps }: Recording): BatchOutcome {
   if (videos.length === 0) return outcome;
   const attach = (one: CaseResult): CaseResult =>

@@ -31,7 +31,7 @@ export class Crew {
     setMaxListeners(0, this.#end.signal);
   }
 
-  /** Aborts when the run ends. */
+  /** The signal that aborts when the run ends. */
   get signal(): AbortSignal {
     return this.#end.signal;
   }
@@ -49,14 +49,14 @@ export class Crew {
     this.#phases.set(slot, phase);
   }
 
-  /** The run ends with its last slot. */
+  /** Gives up a slot for good. The run ends when its last slot is abandoned. */
   abandon(slot: Slot): void {
     this.enter(slot, 'abandoned');
     if (this.#activeSlots() === 0) this.end();
     else this.notify();
   }
 
-  /** Whether a listing may still fail the run, which therefore cannot pass yet. */
+  /** Returns whether a listing may still fail the run, which therefore cannot pass yet. */
   isListing(): boolean {
     return this.#slotsIn('listing', 'firstBatch').length > 0;
   }
@@ -65,7 +65,7 @@ export class Crew {
     return this.#slotsIn('checking').length > 0;
   }
 
-  /** The number of workers that are about to join the pool of this slot. */
+  /** Returns the number of workers that are about to join the pool of this slot. */
   startingBeside(slot: Slot): number {
     return this.#slotsIn('starting', 'listing').filter(({ pool }) => pool === slot.pool).length;
   }

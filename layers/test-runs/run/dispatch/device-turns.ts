@@ -28,6 +28,7 @@ export class DeviceTurns implements SlotPolicy {
   readonly #dependencies: Dependencies;
   /** A device that appears later may add a pool. */
   readonly #pools: Set<string>;
+  /** The workers that currently hold a device. */
   readonly #held = new Set<Workspace>();
   readonly #devicesChecked = new Condition();
 
@@ -36,7 +37,10 @@ export class DeviceTurns implements SlotPolicy {
     this.#pools = new Set(pools);
   }
 
-  /** Also ends the run, which must not wait for workers in the queue if there is nothing left that they could do. */
+  /**
+   * Passes on a slot for each device that appears. It also ends the run, which must not wait for workers in the queue
+   * if there is nothing left that they could do.
+   */
   async findSlots(onSlot: (slot: Slot) => void): Promise<void> {
     const { devices, crew, batches } = this.#dependencies;
     try {
@@ -85,8 +89,9 @@ export class DeviceTurns implements SlotPolicy {
   }
 
   /**
-   * After a slot has released its device, others get the time between two checks to take it. All such slots then queue
-   * together, because one alone might get the same useless device each time.
+   * Waits until a slot that has released its device may ask for one again. Other runs get the time between two checks
+   * to take the device. All such slots then queue together, because one alone might get the same useless device each
+   * time.
    * @returns false if the run has not got a useful device for too long
    */
   async awaitNextTurn(): Promise<boolean> {
@@ -97,7 +102,8 @@ export class DeviceTurns implements SlotPolicy {
   }
 
   /**
-   * A device that is of no use stays reserved until others want it, so that the remaining slots get other devices.
+   * Sets up a worker once its device is needed. A device that is of no use stays reserved until other runs want it, so
+   * that the remaining slots get other devices.
    * @returns how long the setup has taken, or null if the worker should release its device
    */
   async #setUp(workspace: Workspace, worker: Worker): Promise<number | null> {

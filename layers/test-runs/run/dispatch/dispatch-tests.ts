@@ -16,7 +16,7 @@ export interface DispatchContext extends Pick<StepsOptions, 'files' | 'remarks' 
   readonly settings: TestRunSettings;
   readonly quarantine: Pick<SchedulerOptions, 'isQuarantined'>;
   readonly history: History;
-  /** Milliseconds since the start of the run. */
+  /** Returns the milliseconds since the start of the run. */
   readonly now: () => number;
   readonly onEvent: TestRunListener;
   /** Called if the suite has tests, but the filters leave none. */
@@ -31,6 +31,7 @@ export type RunResults = Pick<
   'report' | 'decided' | 'open' | 'conclusion' | 'fail' | 'unconfirmedQuarantines'
 >;
 
+/** Returns the `Steps` that run this framework with the settings of the run. */
 export function stepsOf(context: DispatchContext, framework: Framework): Steps {
   const { settings } = context;
   const { setup, device } = settings.workers;
@@ -39,7 +40,7 @@ export function stepsOf(context: DispatchContext, framework: Framework): Steps {
 
 /**
  * Lists the tests of one framework, and runs them on the workers of a site.
- * @throws as `Dispatcher.run` does
+ * @throws the same errors as `Dispatcher.run`
  */
 export async function dispatchTests(
   context: DispatchContext,
@@ -62,7 +63,10 @@ export async function dispatchTests(
   return scheduler;
 }
 
-/** Says that filters and the quarantine cannot see the cases of what runs whole. */
+/**
+ * Tells the user that filters and the quarantine do not apply to the single cases of a command that runs whole.
+ * @param what names the command in the notices
+ */
 export function noticeWhole({ settings, onEvent }: DispatchContext, what: string): void {
   if (settings.quarantineFile !== undefined) {
     const text = `the quarantine does not apply to single cases of ${what}; skip those, or quarantine the whole command`;
@@ -90,7 +94,7 @@ function createScheduler(context: DispatchContext, framework: Framework, given: 
   // A single worker runs all tests in one process, as the framework does.
   const isOneBatch = sharesProcess && settings.workers.count === 1 && settings.split === undefined;
   for (const text of configured.notices ?? []) onEvent({ kind: 'notice', text });
-  // A command that runs whole may contain the selected tests, so it stays.
+  // A command that runs whole may contain the selected tests, so the filters do not remove it.
   const isWhole = (framework.isOneTest ?? configured.isOneTest) === true;
   if (isWhole && framework.script === undefined) noticeWhole(context, 'it');
   const tests = isWhole ? listed : applyFilters(settings, listed, configured);

@@ -16,14 +16,18 @@ import { TestList } from './test-list.ts';
 /** A slot is abandoned after this many consecutive workers that finished no batch. */
 const MAX_TRIES = 5;
 const RETRY_DELAY_MS = 1000;
-/** How long workers may take at the end to return their last results. A frozen machine never does. */
+/**
+ * How long workers may take at the end to return their last results. Without a limit, a frozen machine would block the
+ * run.
+ */
 export const GRACE_MS = 5000;
 
 export interface DispatcherDependencies {
   readonly site: Site;
   readonly steps: Steps;
+  /** Creates the scheduler, once the tests are listed. */
   readonly schedule: (tests: readonly Test[]) => Scheduler;
-  /** Milliseconds since the start of the run. */
+  /** Returns the milliseconds since the start of the run. */
   readonly now: () => number;
   readonly onEvent: TestRunListener;
 }
@@ -61,8 +65,9 @@ export class Dispatcher {
   }
 
   /**
-   * Returns when all tests have a verdict, no worker is left for them, or the signal aborts.
-   * @throws WorkerLost, its cause or the reason of the signal if the tests were not even listed; StepFailed
+   * Runs the tests. It returns when all have a verdict, no worker is left for them, or the signal aborts.
+   * @throws WorkerLost, its cause or the reason of the signal if the tests were not even listed
+   * @throws StepFailed if the setup or the listing fails for a reason that another worker would also have
    */
   async run(signal: AbortSignal): Promise<Scheduler> {
     using _interrupt = addAbortListener(signal, () => this.#crew.end());
@@ -88,7 +93,7 @@ export class Dispatcher {
     const served: Promise<void>[] = [];
     const serve = (slot: Slot): void => {
       const ended = Promise.race([this.#serve(slot, slot.name ?? String(served.length + 1)), overdue.promise]);
-      // A failure is thrown below.
+      // A failure is thrown below, once all slots have ended.
       ended.catch(() => undefined);
       served.push(ended);
     };
@@ -227,7 +232,7 @@ export class Dispatcher {
 
   #noteLoss(loss: WorkerLost, worker: string, machine: string | null): void {
     if (this.#lastLoss?.next !== 'endRun') this.#lastLoss = loss;
-    // Before the tests are listed, `run` throws the refusal.
+    // Before the tests are listed, `run` throws a loss that ends the run, so no event repeats it.
     const isThrown = loss.next === 'endRun' && this.#list.scheduler === null;
     if (!this.#crew.signal.aborted && !isThrown)
       this.#dependencies.onEvent({ kind: 'workerLost', worker, machine, reason: loss.message });

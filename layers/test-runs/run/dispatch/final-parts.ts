@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { FINAL_REPORT, type FinalPart } from '../frameworks/common/framework.ts';
 
-/** The files that batches leave for the last step of a run. Those for checks and for reports have separate budgets. */
+/** The files that batches leave for the last step of a run. Files for checks and for reports have separate budgets. */
 export class FinalParts {
   readonly #parts: FinalPart[] = [];
   readonly #bytes = { check: 0, report: 0 };
 
-  /** @param folder the files of one batch */
+  /** Reads the files that one batch has left in this folder, as long as they fit into their budget. */
   async add(folder: string): Promise<void> {
     const entries = await readdir(folder, { withFileTypes: true });
     const part: Record<string, string> = {};
@@ -24,14 +24,19 @@ export class FinalParts {
     return this.#bytes[purpose] > LIMITS.testFinalCheckBytes;
   }
 
-  /** A report of only some batches would look complete, so all files for reports are left out if one did not fit. */
+  /**
+   * Returns the files of each batch. If one file did not fit into its budget, all files for that purpose are left out,
+   * because a report of only some batches would look complete.
+   */
   complete(): readonly FinalPart[] {
     const isComplete = ([name]: readonly [string, string]): boolean => !this.exceedLimit(purposeOf(name));
     return this.#parts.map((part) => Object.fromEntries(Object.entries(part).filter(isComplete)));
   }
 }
 
-/** A command with several parts puts a prefix before the names of their files. */
+/**
+ * Returns what a file is for. The marker may be anywhere in the name, as a command with several parts adds prefixes.
+ */
 function purposeOf(name: string): 'check' | 'report' {
   return name.includes(FINAL_REPORT) ? 'report' : 'check';
 }

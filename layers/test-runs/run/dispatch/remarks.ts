@@ -9,7 +9,7 @@ import { linesIn } from '../frameworks/common/step-files.ts';
 import { clipOutput, withRelativePaths } from '../results/describe-case.ts';
 import type { Remark } from '../results/run-report.ts';
 
-/** A plugin in the framework appends these to `$QUORATE_TEST_OUT/remarks.jsonl`. */
+/** A line that a plugin in the framework appends to `$QUORATE_TEST_OUT/remarks.jsonl`. */
 const Line = z.discriminatedUnion('kind', [
   z.object({ kind: z.enum(['output', 'warning']), source: z.string(), text: z.string() }),
   // The user has asked for the slowest `count` entries of the whole run, or with 0 for all of them.
@@ -26,12 +26,12 @@ type Mask = (text: string) => string;
 export class Remarks {
   /** The sources of each text. */
   readonly #texts = { output: new Map<string, Set<string>>(), warning: new Map<string, Set<string>>() };
-  /** Milliseconds by their sources. */
+  /** The duration in milliseconds of each source. */
   readonly #durations = new Map<string, number>();
   #slowestCount = Infinity;
   #lengthLeft: number = LIMITS.testRemarksLength;
 
-  /** Each step inside of another one has a subfolder. */
+  /** Reads the remarks of a step, including those of the steps inside it, each of which has a subfolder. */
   async add({ folder, root, output }: StepResult, mask: Mask): Promise<void> {
     const readable: Mask = (text) => clipOutput(withRelativePaths(mask(stripVTControlCharacters(text)), root));
     for await (const file of glob(['remarks.jsonl', '*/remarks.jsonl'], { cwd: folder })) {
@@ -77,7 +77,7 @@ export class Remarks {
   }
 }
 
-/** Only the end of a step's output is kept. */
+/** Returns the output of a step, with a marker at its start if it was so long that only its end was kept. */
 function markedIfCut(output: string, readable: Mask): string {
   return (output.length < LIMITS.testOutputLength ? '' : CUT_START) + readable(output);
 }

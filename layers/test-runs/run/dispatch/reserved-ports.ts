@@ -1,6 +1,7 @@
-/** A line of `Framework.findPorts`. */
+/** Matches a line in the output of `Framework.findPorts`. */
 const PORT_LINE = /^quorate-port (free|served) (\S+) (.+)$/gm;
 
+/** Whether a worker may use the ports of its servers. Disposing a granted reservation releases them. */
 export type Reservation =
   | ({ readonly kind: 'granted' } & Disposable)
   /** Another worker of the run starts its server on that port. */
@@ -13,7 +14,10 @@ export type Reservation =
 export class ReservedPorts {
   readonly #reserved = new Set<string>();
 
-  /** @param found the output of `Framework.findPorts` on one worker */
+  /**
+   * Reserves the free ports that a worker needs, unless another worker has reserved any of its ports.
+   * @param found the output of `Framework.findPorts` on that worker
+   */
   reserve(found: string): Reservation {
     const ports = Array.from(found.matchAll(PORT_LINE), ([, state, network, port = '']) => ({
       state,

@@ -32,7 +32,7 @@ export class RunningBatches {
   readonly #dependencies: Dependencies;
   readonly #running = new Map<Batch, RunningBatch>();
   #lastEndMs = 0;
-  /** Null once a batch has reported something. */
+  /** The number of batches that have ended without any result, or null once a batch has reported something. */
   #silentBatches: number | null = 0;
 
   constructor(dependencies: Dependencies) {
@@ -47,7 +47,11 @@ export class RunningBatches {
     return this.#lastEndMs;
   }
 
-  /** @param waiting the process that has listed, and waits for this batch @throws WorkerLost */
+  /**
+   * Runs a batch on a worker, and gives its outcome to the scheduler.
+   * @param waiting the process that has listed the tests, if it waits for this batch
+   * @throws WorkerLost
+   */
   async run(scheduler: Scheduler, workspace: Workspace, batch: Batch, waiting?: RunningStep): Promise<void> {
     const { crew, steps, now, onEvent } = this.#dependencies;
     const running = { workspace, kept: Promise.resolve(batch.tests) };
@@ -75,7 +79,7 @@ export class RunningBatches {
     this.#finish(scheduler, batch, await request.kept(), outcome);
   }
 
-  /** Queues the last units of another worker's batch again, for an idle worker. @returns whether there were any */
+  /** Queues the last units of another worker's batch again, for an idle worker. Returns whether there were any. */
   async takeOver(scheduler: Scheduler, worker: Worker): Promise<boolean> {
     const { crew, now } = this.#dependencies;
     const wanted = scheduler.findTakeOver(worker, now());
@@ -115,6 +119,7 @@ export class RunningBatches {
     if (this.#running.size === 0) return crew.end();
     sleep(STOP_MS, { signal: crew.signal }).then(
       () => crew.end(),
+      // The sleep rejects only if the run has already ended.
       () => undefined,
     );
   }

@@ -7,19 +7,23 @@ import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import type { Step, StepResult } from '../frameworks/common/framework.ts';
 import type { FinishedStep, Workspace } from '../workers/workspace.ts';
 
-/** A longer timer would expire at once. */
+/** The longest delay of a timer. With a longer one, it would expire at once. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const EXCEEDED = { duration: 'did not end within', silence: 'printed nothing for' } as const;
-/** The pause after reading the results of a running step. It grows with the time that reading has taken. */
+/**
+ * The pause after reading the results of a running step: at least `ms`, and at least `readings` times as long as the
+ * reading has taken.
+ */
 const PAUSE = { ms: 1000, readings: 10 };
 
+/** How long a step may run, and how long it may print nothing. */
 export interface StepLimits {
   readonly batchTimeoutMs?: number | undefined;
   readonly outputTimeoutMs?: number | undefined;
 }
 
 export interface EndedStep extends FinishedStep {
-  /** Which limit has stopped it, as a part of a sentence. */
+  /** Which limit has stopped the step, as a part of a sentence, or null if none has. */
   readonly timeout: string | null;
   /** Whether that limit was the one for silence. */
   readonly isHung: boolean;
@@ -27,14 +31,14 @@ export interface EndedStep extends FinishedStep {
 
 export interface RunningStepOptions extends StepLimits {
   readonly signal: AbortSignal;
-  /** It may wait for a selection: see `Framework.select`. */
+  /** Whether the step may wait for a selection of tests: see `Framework.select`. */
   readonly mayWait?: boolean;
   readonly onOutput?: ((chunk: Uint8Array) => void) | undefined;
 }
 
 /** A step on a worker, which is stopped at its limits. Disposing it stops it and removes its files. */
 export class RunningStep implements AsyncDisposable {
-  /** Its output is masked. Rejects with WorkerLost. */
+  /** Resolves with the result of the step, whose output is masked. Rejects with WorkerLost. */
   readonly ended: Promise<EndedStep>;
   readonly workspace: Workspace;
   readonly #folder = mkdtempSync(join(tmpdir(), 'quorate-step-'));
@@ -49,7 +53,7 @@ export class RunningStep implements AsyncDisposable {
     this.workspace = workspace;
     const folder = join(this.#folder, 'out');
     mkdirSync(folder);
-    this.#limit(options);
+    this.#setLimits(options);
     const signal = AbortSignal.any([options.signal, this.#stop.signal]);
     const onOutput = (chunk: Uint8Array): void => {
       this.#timers.get('silence')?.refresh();
@@ -59,7 +63,7 @@ export class RunningStep implements AsyncDisposable {
       this.#select = select;
       this.#waits.resolve(null);
     };
-    const pauseLimits = (isPaused: boolean): void => this.#limit(isPaused || signal.aborted ? {} : options);
+    const pauseLimits = (isPaused: boolean): void => this.#setLimits(isPaused || signal.aborted ? {} : options);
     this.ended = workspace
       .run(step, folder, { signal, onOutput, pauseLimits, ...(options.mayWait && { onWaiting }) })
       .then((ran) => ({ ...ran, ...this.#exceeded, output: workspace.mask(ran.output) }));
@@ -69,7 +73,7 @@ export class RunningStep implements AsyncDisposable {
     return this.#select !== null;
   }
 
-  /** Its results once it has ended or waits for a selection. Waiting counts as a success. */
+  /** Returns the results of the step once it has ended or waits for a selection. Waiting counts as a success. */
   paused(): Promise<EndedStep> {
     return (this.#paused ??= Promise.race([this.ended, this.#waits.promise]).then(async (ended) => {
       if (ended !== null) return ended;
@@ -78,14 +82,14 @@ export class RunningStep implements AsyncDisposable {
     }));
   }
 
-  /** Lets it go on, with new limits. */
+  /** Sends the selection to a waiting step, which then continues with new limits. */
   select(selection: string, limits: StepLimits): void {
-    this.#limit(limits);
+    this.#setLimits(limits);
     this.#select?.(selection);
     this.#select = null;
   }
 
-  /** Waits for its end, and meanwhile passes on its files when they have grown. */
+  /** Waits for the end of the step, and meanwhile passes on its files whenever they have grown. */
   async follow(onGrowth: (soFar: StepResult) => Promise<void>): Promise<EndedStep> {
     for (let pauseMs = PAUSE.ms; ;) {
       const ended = await withTimeout(this.ended, pauseMs);
@@ -108,13 +112,14 @@ export class RunningStep implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#select = null;
-    this.#limit({});
+    this.#setLimits({});
     this.#stop.abort();
+    // The step only has to end here. A caller that needs its error awaits `ended`.
     await this.ended.catch(() => undefined);
     await rm(this.#folder, { recursive: true, force: true });
   }
 
-  #limit({ batchTimeoutMs, outputTimeoutMs }: StepLimits): void {
+  #setLimits({ batchTimeoutMs, outputTimeoutMs }: StepLimits): void {
     this.#timers.forEach((timer) => clearTimeout(timer));
     this.#timers.clear();
     if (batchTimeoutMs !== undefined) this.#startTimer('duration', batchTimeoutMs);

@@ -11,17 +11,21 @@ export interface SlotPolicy {
   /** Called after each change of the run. */
   update(): void;
   beginTurn(workspace: Workspace, worker: Worker): Turn;
-  /** Called when a worker has ended its turn. @returns whether its slot should open another one now */
+  /** Waits after a worker has ended its turn, and returns whether its slot should open another worker now. */
   awaitNextTurn(): Promise<boolean>;
 }
 
 /** The time for which one worker holds the resources of its slot. */
 export interface Turn extends Disposable {
-  /** @returns false if the worker should end without running tests @throws WorkerLost, StepFailed */
+  /**
+   * Sets up the worker.
+   * @returns false if the worker should end without running tests
+   * @throws WorkerLost, StepFailed
+   */
   setUp(): Promise<boolean>;
-  /** Whether the worker should end after its latest batch. */
+  /** Returns whether the worker should end after its latest batch. */
   isOver(scheduler: Scheduler): boolean;
-  /** Whether the worker should end, now that it has nothing to do while other workers have open tests. */
+  /** Returns whether the worker should end, now that it has nothing to do while other workers have open tests. */
   isSpare(scheduler: Scheduler): boolean;
 }
 
@@ -31,12 +35,12 @@ interface Dependencies {
   readonly steps: Steps;
 }
 
-/** The site decides which slots there are, and each worker stays for as long as the run may need it. */
+/** Returns the policy with which the site decides the slots, and each worker stays as long as the run may need it. */
 export function fixedSlots({ site, crew, steps }: Dependencies): SlotPolicy {
   return {
     async findSlots(onSlot) {
       const added = (site.laterSlots ?? []).map(async (later) => {
-        // The run may end without them.
+        // The run may end before these slots are known, and then does without them.
         for (const slot of await abortable(later, crew.signal).catch(() => [])) onSlot(slot);
       });
       await Promise.all(added);

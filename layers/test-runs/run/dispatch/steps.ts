@@ -18,8 +18,9 @@ import type { Remarks } from './remarks.ts';
 import { type Reservation, ReservedPorts } from './reserved-ports.ts';
 import { type EndedStep, RunningStep, type StepLimits } from './running-step.ts';
 
-/** A device that needs longer to show its state is frozen. */
+/** How long a device may take to show its state. One that needs longer counts as frozen. */
 const INSPECTION_MS = 60_000;
+/** How many characters of a skipped case's output are kept. */
 const SKIP_OUTPUT_LENGTH = 512;
 
 export interface StepsOptions extends StepLimits {
@@ -30,7 +31,7 @@ export interface StepsOptions extends StepLimits {
   /** The kind of device that each worker has. */
   readonly device: string | undefined;
   readonly remarks?: Remarks;
-  /** Absent: what batches write is dropped. */
+  /** Collects the files that batches write. If it is absent, they are dropped. */
   readonly files?: Pick<
     ReturnedFiles,
     'collect' | 'collectAll' | 'collectReports' | 'noteReportsTooLarge' | 'noteVideoProblem' | 'pulled'
@@ -44,11 +45,11 @@ export interface BatchRequest extends Pick<Batch, 'tests' | 'isRetry'> {
   readonly waiting: RunningStep | undefined;
   /** Called with all results so far, while the command runs. */
   readonly onResults: (results: BatchResults['results']) => void;
-  /** Only for `Step.showsOutput`. */
+  /** Called with the output of the command, but only if its step has `Step.showsOutput`. */
   readonly onOutput: (text: string) => void;
 }
 
-/** Its batch runs again on another device, without using up a retry. */
+/** The loss of a worker's device. The batch runs again on another device, without using up a retry. */
 export class DeviceLost extends WorkerLost {
   /** The tests that had failed before, which the loss does not excuse. */
   readonly failures: BatchResults['results'];
@@ -75,7 +76,10 @@ export class Steps {
     this.#options = options;
   }
 
-  /** @throws StepFailed */
+  /**
+   * Runs `--setup` and the installation on the device, where the run has them.
+   * @throws StepFailed if the device refuses the app
+   */
   async setUp(workspace: Workspace, signal: AbortSignal): Promise<void> {
     const { setup: script } = this.#options;
     const { device } = this.#framework;
@@ -92,7 +96,7 @@ export class Steps {
     throw new WorkerLost(`${what} ${timeout ?? `failed with exit code ${exitCode}`}: ${lastLine(output)}`, 'giveUp');
   }
 
-  /** Whether each worker should list, because that process goes on to run tests. */
+  /** Returns whether each worker should list the tests, because the listing process goes on to run them. */
   listsEverywhere(): boolean {
     return this.#framework.select !== undefined && !(this.#listed !== null && this.#framework.configured?.().isOneTest);
   }
@@ -101,12 +105,15 @@ export class Steps {
     return this.#start(workspace, this.#framework.list, signal, { mayWait: this.listsEverywhere() });
   }
 
-  /** After how many failed cases the command stops, as `list` has found. */
+  /** The number of failed cases after which the command stops, as `list` has found. */
   get maxFailures(): number {
     return this.#maxFailures;
   }
 
-  /** Reads the tests of the run. @throws StepFailed */
+  /**
+   * Reads the tests of the run from a listing.
+   * @throws StepFailed if the listing fails
+   */
   async list(listing: RunningStep, signal: AbortSignal): Promise<readonly Test[]> {
     const ran = this.#expectDevice(await untilListed(listing, signal));
     if (ran.timeout !== null) throw new StepFailed(`listing the tests ${ran.timeout}`, ran.output);
@@ -120,14 +127,14 @@ export class Steps {
     return [...new Map(listed.map((test) => [test.id, test])).values()];
   }
 
-  /** Makes a worker that has listed ready for batches. @returns why its listing fails the run, or null */
+  /** Makes a worker that has listed ready for batches. Returns why its listing fails the run, or null. */
   async checkListing(listing: RunningStep, signal: AbortSignal): Promise<string | null> {
     const ran = await untilListed(listing, signal);
     const extra = new Set((await listedUnits(ran)).flat()).difference(this.#listed?.units ?? new Set());
     const isWhole = this.#framework.configured?.().isOneTest === true;
     if (isWhole || !listing.isWaiting) {
       await listing[Symbol.asyncDispose]();
-      // Its batches start from the same files as those of the others.
+      // The batches of this worker must start from the same files as those of the others.
       await listing.workspace.reset(signal);
     }
     if (isWhole) return null;
@@ -137,7 +144,7 @@ export class Steps {
     return listing.workspace.mask(`only some workers find these tests, so they did not run: ${nameSome([...extra])}`);
   }
 
-  /** A worker may run batches only while it has this reservation. */
+  /** Reserves the ports of a worker's servers. The worker may run batches only while it has this reservation. */
   async reservePorts(workspace: Workspace, signal: AbortSignal): Promise<Reservation> {
     const step = workspace.hasOwnNetwork ? null : (this.#framework.findPorts?.() ?? null);
     if (step === null) return this.#ports.reserve('');
@@ -147,7 +154,7 @@ export class Steps {
     return this.#ports.reserve(output);
   }
 
-  /** Ends a process that waits, and for which there are no tests. @returns why it fails the run, or null */
+  /** Ends a waiting process for which there are no tests. Returns why it fails the run, or null. */
   async dismiss(listing: RunningStep, signal: AbortSignal): Promise<string | null> {
     await using running = listing;
     running.select(this.#framework.select?.([]) ?? '', this.#options);
@@ -156,7 +163,10 @@ export class Steps {
     return error;
   }
 
-  /** All tests fail once a device is gone. So if the last one has not passed, the setup shows whether it still works. */
+  /**
+   * Runs a batch and returns its outcome. All tests fail once a device is gone, so if the last test on a device has not
+   * passed, the setup runs again to show whether the device still works.
+   */
   async batch(workspace: Workspace, request: BatchRequest, signal: AbortSignal): Promise<BatchOutcome> {
     const outcome = await this.#runTests(workspace, request, signal);
     const { device } = this.#framework;
@@ -173,7 +183,7 @@ export class Steps {
     return outcome;
   }
 
-  /** As with `#pull`, nothing that happens here changes a verdict. */
+  /** Saves or discards the screen recording of a batch. As in `#pull`, nothing that happens here changes a verdict. */
   async #endRecording(workspace: Workspace, outcome: BatchOutcome, signal: AbortSignal): Promise<BatchOutcome> {
     const recording = this.#framework.device?.recording;
     const { files } = this.#options;
@@ -195,7 +205,10 @@ export class Steps {
     }
   }
 
-  /** The results of the batch stand whatever happens here. If the worker is lost, its next step reports that. */
+  /**
+   * Pulls the files of a batch from its device. The results of the batch stand whatever happens here. If the worker is
+   * lost, its next step reports that.
+   */
   async #pull(workspace: Workspace, tests: readonly Test[], signal: AbortSignal): Promise<void> {
     const pull = this.#framework.device?.pull?.(tests);
     const pulled = this.#options.files?.pulled;
@@ -223,25 +236,25 @@ export class Steps {
     throw new DeviceLost(lastLine(ran.output), results);
   }
 
-  /** Whether the batches so far have left anything for `conclude` or for `report`. */
+  /** Returns whether the batches so far have left anything for `conclude` or for `report`. */
   hasLastStep(kind: 'conclude' | 'report'): boolean {
     const parts = this.#finalParts;
     return parts.exceedLimit('check') || (this.#framework[kind]?.(parts.complete()) ?? null) !== null;
   }
 
-  /** Whether `report` has yet to run, if tests have failed. */
+  /** Returns whether `report` has yet to run, in case tests have failed. */
   awaitsReport(): boolean {
     return !this.#hasConcluded && this.#framework.report !== undefined;
   }
 
-  /** @returns why the run fails although its tests have passed, or null */
+  /** Runs the final check. Returns why the run fails although its tests have passed, or null. */
   async conclude(workspace: Workspace, signal: AbortSignal): Promise<string | null> {
     if (!this.#finalParts.exceedLimit('check')) return await this.#runLast('conclude', workspace, signal);
     this.#hasConcluded = true;
     return `the data for the final check exceeds ${LIMITS.testFinalCheckBytes} bytes (testFinalCheckBytes)`;
   }
 
-  /** Writes the framework's own reports of a run that has failed. @returns why that was not possible, or null */
+  /** Writes the framework's own reports of a run that has failed. Returns why that was not possible, or null. */
   report(workspace: Workspace, signal: AbortSignal): Promise<string | null> {
     return this.#runLast('report', workspace, signal);
   }
@@ -262,12 +275,11 @@ export class Steps {
     if (step.writesReports) await this.#options.files?.collectReports(ran, workspace.mask);
     await this.#options.coverage.replace(ran);
     if (exitCode === 0) return null;
-    return timeout === null
-      ? output.trim() || `the final check failed with exit code ${exitCode}`
-      : `the final check ${timeout}\n${output}`;
+    if (timeout !== null) return `the final check ${timeout}\n${output}`;
+    return output.trim() || `the final check failed with exit code ${exitCode}`;
   }
 
-  /** For setting up and listing, which may be silent for longer than a test. */
+  /** Starts a step that runs no tests, such as the setup or the listing. It may be silent for longer than a test. */
   #start(workspace: Workspace, step: Step, signal: AbortSignal, { mayWait = false } = {}): RunningStep {
     const outputTimeoutMs = Math.max(this.#options.outputTimeoutMs ?? 0, LIMITS.testSilenceMs);
     return new RunningStep(workspace, step, { signal, outputTimeoutMs, mayWait });
@@ -313,7 +325,10 @@ export class Steps {
     return { ...outcome, ...returned };
   }
 
-  /** If results are missing, the scheduler looks for the test that explains a failure, and fails the run without one. */
+  /**
+   * Returns the outcome of a batch that has ended. If results are missing, the scheduler looks for the test that
+   * explains a failure, and fails the run if it finds none.
+   */
   async #read(tests: readonly Test[], ran: EndedStep, workspace: Workspace): Promise<BatchOutcome> {
     const { exitCode, output, timeout } = ran;
     const read = masked(await this.#framework.readResults(tests, ran), workspace, ran.root);
@@ -342,19 +357,20 @@ async function untilListed(listing: RunningStep, signal: AbortSignal): Promise<E
   return ran;
 }
 
-/** If this machine lacks the framework, others may have it. */
+/** Gives up the slot if the command could not be started. This machine lacks the framework, but others may have it. */
 function expectStarted({ exitCode, output }: EndedStep): void {
   if (NOT_STARTED.includes(exitCode))
     throw new WorkerLost(`the command cannot be started: ${lastLine(output)}`, 'giveUp');
 }
 
+/** Returns the results with secrets masked, paths made relative, and only the output that the reports need. */
 function masked({ results, error, problem, ...rest }: BatchResults, workspace: Workspace, root: string): BatchResults {
   const readable = (text: string): string => withRelativePaths(workspace.mask(text), root);
   const mask = ({ name, message, output, ...one }: CaseResult): CaseResult => ({
     ...one,
     name: workspace.mask(name),
     ...(message && { message: readable(message) }),
-    // Passed cases lose their output, so that a large suite fits into memory. That of a skip may hold its reason.
+    // Passed cases lose their output, so that a large suite fits into memory. A skip's output may hold its reason.
     ...(output && one.status === 'failed' && { output: readable(output) }),
     ...(output && one.status === 'skipped' && { output: clipOutput(readable(output), SKIP_OUTPUT_LENGTH) }),
   });

@@ -14,7 +14,10 @@ interface Dependencies {
 
 type State = { readonly kind: 'unknown' | 'reading' } | { readonly kind: 'known'; readonly scheduler: Scheduler };
 
-/** The run follows the first list of tests that a worker delivers. If that worker is lost, the next one takes its place. */
+/**
+ * The tests of a run, from the first listing that a worker delivers. If that worker is lost while it lists, the next
+ * one takes its place.
+ */
 export class TestList {
   readonly #dependencies: Dependencies;
   #state: State = { kind: 'unknown' };
@@ -23,7 +26,7 @@ export class TestList {
     this.#dependencies = dependencies;
   }
 
-  /** Null until the tests are known. */
+  /** The scheduler of the run, or null until the tests are known. */
   get scheduler(): Scheduler | null {
     return this.#state.kind === 'known' ? this.#state.scheduler : null;
   }

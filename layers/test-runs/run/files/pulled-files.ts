@@ -29,10 +29,13 @@ export interface PulledFilesOptions {
 type Origin = Pick<Workspace, 'pool' | 'serial' | 'mask'>;
 type TarFile = Extract<TarEntry, { kind: 'file' }>;
 
-/** The most that common file systems allow. */
+/** The longest file name, in bytes, that common file systems allow. */
 const NAME_BYTES = 255;
 const UNPRINTABLE = /[\p{Cc}\p{Cf}]/gu;
-/** A tool that is started in the folder of the reports must not take a part of it for a repository. */
+/**
+ * Matches the names that are refused. `..` would leave the folder, and with `.git` a tool that is started in the folder
+ * of the reports would take a part of it for a repository.
+ */
 const RESERVED_NAME = /^(?:\.\.|\.git)$/i;
 const INCOMPLETE =
   'not pulled completely; check that the device has tar, that the app is debuggable, and that its files are readable';
@@ -55,10 +58,11 @@ export class PulledFiles {
     this.#room = { files: this.#limits.testPulledFiles, bytes: this.#limits.testPulledBytes };
   }
 
-  /** @param folder has the archives */
+  /** Unpacks the archives that a step has left in `folder`. */
   async collect(archives: readonly PulledArchive[], folder: string, origin: Origin): Promise<void> {
     for (const archive of archives) {
       const file = join(folder, archive.file);
+      // An archive that cannot be found is reported as incomplete below.
       const size = (await lstat(file).catch(() => null))?.size;
       try {
         if (size === undefined) this.noteIncomplete([archive]);
@@ -84,19 +88,19 @@ export class PulledFiles {
   }
 
   async #unpack(file: string, archive: PulledArchive, origin: Origin): Promise<void> {
-    const folder = join(this.#options.results, REPORT_FILES.ofDevices, ...placeOf(archive, origin));
+    const folder = join(this.#options.results, REPORT_FILES.ofDevices, ...foldersFor(archive, origin));
     for await (const entry of readTar(createReadStream(file))) {
       if (entry.kind === 'directory') continue;
       const path = origin.mask(entry.name);
       const shown = `${archive.path}/${path.replace(/^\.\//, '')}`;
-      if (!this.#take(entry.kind === 'file' ? entry.size : 0)) {
+      if (!this.#reserve(entry.kind === 'file' ? entry.size : 0)) {
         const { testPulledFiles, testPulledBytes } = this.#limits;
         const most = `${testPulledFiles} files and ${testPulledBytes / 2 ** 20} MiB (testPulledFiles, testPulledBytes)`;
         return this.#note(`left out, because a run pulls at most ${most}`, archive.path);
       }
       if (entry.kind !== 'file') {
         this.#note('left out, because they are links or special files', shown);
-        // The reader cannot go on after a special file.
+        // The tar reader cannot go on after a special file.
         if (entry.kind === 'other') this.noteIncomplete([archive]);
       } else if (this.#isUsable(path) && (await makeRoomFor(join(folder, path)))) {
         const content = await store(entry, join(folder, path), origin.mask);
@@ -121,8 +125,11 @@ export class PulledFiles {
     );
   }
 
-  /** Entries that are left out count too, which bounds the memory of the notices. */
-  #take(size: number): boolean {
+  /**
+   * Counts an entry against the limits of the run, and returns whether it fits. Entries that are left out count too,
+   * which bounds the memory of the notices.
+   */
+  #reserve(size: number): boolean {
     if (this.#room.files === 0 || size > this.#room.bytes) return false;
     this.#room.files -= 1;
     this.#room.bytes -= size;
@@ -139,8 +146,8 @@ async function saysNoFolder(file: string, size: number): Promise<boolean> {
   return size <= `${NO_FOLDER}\r\n`.length && (await readFile(file, 'utf8')).trim() === NO_FOLDER;
 }
 
-/** The folders have the names that Marathon gives them. */
-function placeOf({ path, groupedBy }: PulledArchive, { pool, serial = 'unknown' }: Origin): readonly string[] {
+/** Returns the nested folders into which an archive is unpacked. They have the names that Marathon gives them. */
+function foldersFor({ path, groupedBy }: PulledArchive, { pool, serial = 'unknown' }: Origin): readonly string[] {
   const names = {
     pool: pool === '' ? 'omni' : pool.replaceAll(', ', '_').replaceAll(/^\.|\//g, '-'),
     device: serial.replaceAll(/^\.|[^a-z\d.#]/gi, '-'),
@@ -148,7 +155,7 @@ function placeOf({ path, groupedBy }: PulledArchive, { pool, serial = 'unknown' 
   return [...groupedBy.map((group) => names[group]), posix.basename(path)];
 }
 
-/** @returns false if the path is a folder, or leads through a file */
+/** Creates the folders above a file. Returns false if the path is a folder, or leads through a file. */
 async function makeRoomFor(target: string): Promise<boolean> {
   try {
     await mkdir(dirname(target), { recursive: true });
@@ -156,10 +163,14 @@ async function makeRoomFor(target: string): Promise<boolean> {
     if (['EEXIST', 'ENOTDIR'].includes(errorCode(error) ?? '')) return false;
     throw error;
   }
+  // The target usually does not exist yet. Any other problem with it appears when it is written.
   return (await lstat(target).catch(() => null))?.isDirectory() !== true;
 }
 
-/** Several workers may bring a file of the same name at once, and the last one replaces the others as a whole. */
+/**
+ * Writes a file from an archive, with secrets masked if it is text and not too large. Several workers may bring a file
+ * of the same name at once, and the last one replaces the others as a whole.
+ */
 async function store({ size, content }: TarFile, target: string, mask: Origin['mask']): Promise<'text' | 'binary'> {
   if (size > LIMITS.testMaskedFileBytes) {
     await writeWhole(target, content);

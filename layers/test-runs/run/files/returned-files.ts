@@ -12,11 +12,11 @@ import type { FinishedStep, StepFiles, Workspace } from '../workers/workspace.ts
 import { PulledFiles } from './pulled-files.ts';
 import { Updates } from './updates.ts';
 
-/** Caches, bytecode and raw coverage data, which are of no use to the reader of a report. */
+/** Matches caches, bytecode and raw coverage data, which are of no use to the reader of a report. */
 const CACHE =
   /(?:^|\/)(?:\.(?:\w+_cache|cache|hypothesis|nyc_output|tox|nox|vite|vitest-cache|turbo|eslintcache|coverage(?:\.[^/]*)?|last-run\.json)|maven-(?:status|archiver)|target\/(?:(?:test-)?classes|generated-[\w-]+|(?:reports\/|site\/)?apidocs)|build\/(?:tmp|resources|docs|test-results\/[^/]+\/binary))(?:\/|$)|\.(?:py[co]|class|tsbuildinfo|gcda|profraw)$/;
 
-/** c8 keeps its raw data below its reports. */
+/** Matches the raw data that c8 keeps below its reports. */
 const RAW_COVERAGE = /(?:^|\/)coverage\/tmp\//;
 
 export interface ReturnedFilesOptions {
@@ -27,19 +27,19 @@ export interface ReturnedFilesOptions {
   readonly secrets: readonly string[];
 }
 
-/** Where changed files go. Those that a case names always go to the report. */
+/** Where changed files go. Files that a case names always go to the report. */
 type Destination = 'workingCopy' | 'report';
 type Collected = Pick<BatchOutcome, 'results' | 'attachments'>;
 type Mask = Workspace['mask'];
 
 interface Wanted {
-  /** Absolute paths on the worker. */
+  /** The absolute paths on the worker of the files that are asked for by name. */
   readonly named: ReadonlySet<string>;
-  /** Paths in the project. */
+  /** The paths of the changed files, relative to the project. */
   readonly changed: readonly string[];
-  /** Absent: the report. */
+  /** Where the changed files go. The default is the report. */
   readonly destination?: Destination;
-  /** Where they go in the folder of the reports. */
+  /** The subfolder for these files in the folder of the reports. */
   readonly folder: string;
 }
 
@@ -65,7 +65,10 @@ export class ReturnedFiles {
     this.pulled = new PulledFiles(options);
   }
 
-  /** Call it before the next step of that worker. @returns the results with paths in the folder of the reports */
+  /**
+   * Fetches the files that a batch has written. It must be called before the next step of that worker.
+   * @returns the results, with the paths that their attachments have in the folder of the reports
+   */
   async collect(
     ran: FinishedStep,
     results: Collected['results'],
@@ -100,7 +103,7 @@ export class ReturnedFiles {
     };
   }
 
-  /** The same for all files that a step has left directly in `$QUORATE_TEST_OUT`. */
+  /** Fetches all files that a step has left directly in `$QUORATE_TEST_OUT`, and returns them as attachments. */
   async collectAll(ran: FinishedStep, mask: Mask): Promise<readonly Attachment[]> {
     const { files } = ran;
     if (files === undefined) return [];
@@ -131,7 +134,7 @@ export class ReturnedFiles {
     );
   }
 
-  /** Writes the updates to the working copy. @returns notices */
+  /** Writes the updates to the working copy, and returns the notices about all files of the run. */
   async finish(): Promise<readonly string[]> {
     const notices = {
       'videos are missing or incomplete': [...this.#videoProblems],
@@ -153,7 +156,9 @@ export class ReturnedFiles {
     return posix.join(REPORT_FILES.attachments, String((this.#batches += 1)));
   }
 
-  /** @returns the paths in the folder of the reports, by the absolute paths on the worker */
+  /**
+   * Copies files from a worker to the folder of the reports. Returns their paths there, by their paths on the worker.
+   */
   async #store(
     ran: FinishedStep,
     files: StepFiles,
@@ -169,8 +174,9 @@ export class ReturnedFiles {
       const path = posix.relative(isInProject ? files.project : files.out, remote);
       const source = join(isInProject ? fetched : ran.folder, path);
       const listed = files.listing.get(path);
-      const size = isInProject ? (listed?.kind === 'file' ? listed.size : null) : await sizeOf(source);
-      if (size !== null && this.#take(size)) wanted.push({ remote, path, source, isInProject });
+      const listedSize = listed?.kind === 'file' ? listed.size : null;
+      const size = isInProject ? listedSize : await sizeOf(source);
+      if (size !== null && this.#reserve(size)) wanted.push({ remote, path, source, isInProject });
       else if (size !== null) this.#cut.push(mask(path));
       else if (named.has(remote) || destination === 'workingCopy') this.#missing.push(mask(path));
     }
@@ -204,7 +210,8 @@ export class ReturnedFiles {
     return stored;
   }
 
-  #take(size: number): boolean {
+  /** Counts a file against the limits of the run, and returns whether it fits. */
+  #reserve(size: number): boolean {
     if (this.#room.files === 0 || size > this.#room.bytes) return false;
     this.#room.files -= 1;
     this.#room.bytes -= size;
@@ -217,6 +224,7 @@ export function isCache(path: string): boolean {
 }
 
 async function sizeOf(path: string): Promise<number | null> {
+  // A path that cannot be examined is no regular file that could be returned.
   const stats = await lstat(path).catch(() => null);
   return stats?.isFile() ? stats.size : null;
 }

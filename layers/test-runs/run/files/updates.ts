@@ -8,18 +8,20 @@ import { nameSome } from '../results/describe-case.ts';
 
 /** A file as a batch has left it. */
 export interface Update {
-  /** Relative to the root. */
+  /** The path relative to the root of the working copy. */
   readonly path: string;
-  /** Where its new content is on this machine. */
+  /** The file on this machine that has the new content. */
   readonly source: string;
-  /** Where the content that the workers started with is. If nothing is there, the file is new. */
+  /** The file on this machine with the content that the workers started with. If it does not exist, the file is new. */
   readonly original: string;
   readonly mode: number;
 }
 
 interface Versions {
   readonly update: Update;
+  /** The hash of the content that the workers started with, or null for a new file. */
   readonly before: string | null;
+  /** The hashes of the contents that batches have written. */
   readonly after: Set<string | null>;
 }
 
@@ -34,7 +36,7 @@ export class Updates {
     this.#root = root;
   }
 
-  /** Ignores a file that equals what the workers started with. */
+  /** Notes a file that a batch has written, unless it equals what the workers started with. */
   async add(update: Update): Promise<void> {
     const [before, after] = await Promise.all([hashOf(update.original), hashOf(update.source)]);
     if (before !== after) this.#files.getOrInsert(update.path, { update, before, after: new Set() }).after.add(after);
@@ -44,12 +46,15 @@ export class Updates {
     this.#deleted.add(path);
   }
 
-  /** @param reason continues "not written, because" */
+  /**
+   * Keeps a file from being written.
+   * @param reason continues "not updated, because"
+   */
   refuse(path: string, reason: string): void {
     this.#refused.set(path, reason);
   }
 
-  /** @returns notices */
+  /** Writes the updates to the working copy, and returns notices about what was and was not written. */
   async write(): Promise<readonly string[]> {
     const written: string[] = [];
     for (const [path, versions] of this.#files) {
@@ -58,8 +63,12 @@ export class Updates {
       else this.refuse(path, reason);
     }
     const kept: string[] = [];
-    for (const path of this.#deleted)
-      if (!this.#files.has(path) && (await lstat(join(this.#root, path)).catch(() => null)) !== null) kept.push(path);
+    for (const path of this.#deleted) {
+      if (this.#files.has(path)) continue;
+      // A file that is not in the working copy needs no notice.
+      const stats = await lstat(join(this.#root, path)).catch(() => null);
+      if (stats !== null) kept.push(path);
+    }
     const refused = Map.groupBy(this.#refused.keys(), (path) => this.#refused.get(path));
     return [
       ...(written.length > 0 ? [`updated ${nameSome(written)}`] : []),
@@ -68,11 +77,12 @@ export class Updates {
     ];
   }
 
-  /** @returns why it was not written */
+  /** Writes one file unless that would lose something. Returns why it was not written, or null. */
   async #writeOne({ update: { path, source, mode }, before, after }: Versions): Promise<string | null> {
     if (after.size > 1) return 'batches wrote different contents';
     if (path.toLowerCase().split('/').includes('.git')) return 'they belong to git';
     for (let part = path; part !== '.'; part = dirname(part)) {
+      // The parts of a new file's path may not exist yet.
       const stats = await lstat(join(this.#root, part)).catch(() => null);
       if (stats !== null && !(part === path ? stats.isFile() : stats.isDirectory()))
         return 'a link or another kind of file is in their path';
@@ -81,6 +91,7 @@ export class Updates {
     const current = await hashOf(target);
     if (after.has(current)) return null;
     if (current !== before) return 'your files differ from those that the tests started with';
+    // A new file has no mode to keep.
     const existing = await lstat(target).catch(() => null);
     await mkdir(dirname(target), { recursive: true });
     await writeWhole(target, createReadStream(source), { mode: existing?.mode ?? mode | 0o600 });
@@ -89,7 +100,7 @@ export class Updates {
   }
 }
 
-/** Null: there is no such file. */
+/** Returns the hash of a file, or null if there is no such file. */
 async function hashOf(path: string): Promise<string | null> {
   return await hashFile(path).catch((error: unknown) => {
     if (/^(?:ENOENT|ENOTDIR|EISDIR)$/.test(errorCode(error) ?? '')) return null;

@@ -13,17 +13,19 @@ export interface Subject {
 
 const SEPARATOR = '\0';
 
+/** Returns the key under which the history stores a case. */
 export function caseKey({ suite, name }: Pick<CaseResult, 'suite' | 'name'>): string {
   return `c${suite}${SEPARATOR}${name}`;
 }
 
+/** Returns the key under which the history stores a test as a whole. */
 export function testKey({ id }: Test): string {
   return `t${id}`;
 }
 
-/** The union of segments. */
+/** The history of a branch, which is the union of its segments. */
 export class BranchHistory {
-  /** Most segments of an import have only a few of the keys. */
+  /** The segments that have each key. Most segments of an import have only a few of the keys. */
   readonly #holders = new Map<string, Segment[]>();
   readonly #segments: readonly Segment[];
   readonly runIds = new Set<string>();
@@ -49,7 +51,7 @@ export class BranchHistory {
     return mergeSamples(this.#holders.get(key)?.map((segment) => samplesIn(segment, key)) ?? []);
   }
 
-  /** Where the test was not recorded as a whole, its cases stand for it. */
+  /** Returns the samples of a test. Where the test was not recorded as a whole, its cases stand for it. */
   samplesOf(test: Test): readonly RunSample[] {
     const { suite, name } = test;
     const whole = this.samples(testKey(test));
@@ -57,12 +59,12 @@ export class BranchHistory {
     return whole.length > 0 ? whole : this.#sumOf(suite);
   }
 
-  /** The cases that were not skipped in the latest run with this selection. Null: there is no such run. */
+  /** Returns the cases that were not skipped in the latest run with this selection, or null if there is no such run. */
   casesOfLastRun(selection: string): readonly CaseName[] | null {
     const comparable = this.#segments.flatMap(({ runs }) => runs.filter((run) => run.selection === selection));
     if (comparable.length === 0) return null;
     const latest = comparable.reduce((last, { at }) => Math.max(last, at), -Infinity);
-    // The pools of a run share their time, and several segments may contain each.
+    // Each pool is stored as a run of its own with the same time, and several segments may contain the same run.
     const runs = new Map(comparable.filter(({ at }) => at === latest).map((run) => [run.id, run]));
     return [...runs.values()].flatMap(({ id, pool, outside }) => {
       const keys = new Set(this.#segments.flatMap((segment) => keysOfRun(segment, id)));
@@ -73,14 +75,17 @@ export class BranchHistory {
     });
   }
 
-  /** Without the tests that have not run for a long time, which were probably removed or renamed. */
+  /**
+   * Returns the history as one segment, without the tests that have not run for a long time. They were probably removed
+   * or renamed.
+   */
   toSegment(): Segment {
     const since = Math.min(this.#lastRunAt, Date.now()) - LIMITS.testHistoryTtlMs;
     const entries = this.#holders.keys().map((key) => [key, this.samples(key)] as const);
     return buildSegment(entries.filter(([, samples]) => samples.some(({ at }) => at >= since)));
   }
 
-  /** One sample for each run, from the last attempt of each case. */
+  /** Returns one sample of a suite for each run, summed from the last attempt of each of its cases. */
   #sumOf(suite: string): readonly RunSample[] {
     this.#suites ??= Map.groupBy(this.subjects(), (subject) => subject.suite);
     const sums = new Map<string, RunSample>();

@@ -8,7 +8,10 @@ export interface SuiteIdentity {
 }
 
 const SUITE_LENGTH = 128;
-/** CI checks out a commit, so git knows no branch there. The source of a merge request comes first. */
+/**
+ * The variables in which each CI system names the branch. CI checks out a commit, so git knows no branch there. The
+ * source branch of a merge request comes first.
+ */
 const BRANCH_VARIABLES = {
   gitlab: ['CI_MERGE_REQUEST_SOURCE_BRANCH_NAME', 'CI_COMMIT_REF_NAME'],
   github: ['GITHUB_HEAD_REF', 'GITHUB_REF_NAME'],
@@ -16,7 +19,9 @@ const BRANCH_VARIABLES = {
   jenkins: ['CHANGE_BRANCH', 'BRANCH_NAME', 'GIT_BRANCH'],
 };
 
-/** The names under which the history of a folder is stored. The defaults are the same in every clone and in CI. */
+/**
+ * Returns the names under which the history of a folder is stored. The defaults are the same in every clone and in CI.
+ */
 export async function identifySuite(
   folder: string,
   env: NodeJS.ProcessEnv,
@@ -29,7 +34,7 @@ export async function identifySuite(
   return { suite: shorten(suite), branch };
 }
 
-/** The possible names of the default branch, the most likely first. */
+/** Returns the possible names of the default branch, the most likely first. */
 export function defaultBranches(env: NodeJS.ProcessEnv): readonly string[] {
   const named = env['CI_DEFAULT_BRANCH'] || env['BUILDKITE_PIPELINE_DEFAULT_BRANCH'];
   return [...(named ? [named] : []), 'main', 'master'];
@@ -47,7 +52,7 @@ async function suiteOf(folder: string, env: NodeJS.ProcessEnv): Promise<string> 
   const inner = checkout ? relative(checkout, folder) : '..';
   if (!project || inner.startsWith('..')) return basename(resolve(folder)) || '/';
   const path = posix.join(project, inner, '.');
-  // The working copy of such a project has only the name of its folder.
+  // A project without a remote is named after its folder alone, as it is in its working copy.
   return server === NO_REMOTE.web && posix.dirname(project) === NO_REMOTE.group ? posix.basename(path) : path;
 }
 
@@ -57,7 +62,7 @@ async function branchOf(folder: string, env: NodeJS.ProcessEnv): Promise<string>
   return named ?? (await askGit(folder, ['branch', '--show-current'])) ?? 'HEAD';
 }
 
-/** Long names with the same beginning stay different. */
+/** Shortens a long name. The result ends with a hash, so that names with the same beginning stay different. */
 function shorten(suite: string): string {
   if (suite.length <= SUITE_LENGTH) return suite;
   const end = `-${hash('sha256', suite).slice(0, 12)}`;

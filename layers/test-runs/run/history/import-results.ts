@@ -10,12 +10,13 @@ import { toSamples } from './open-history.ts';
 import { buildSegment, samplesIn, type Segment } from './segment.ts';
 import type { StoredHistory } from './stored-history.ts';
 
+/** What an import has added to a history. */
 export interface Imported {
   readonly files: number;
   readonly cases: number;
   /** The number of files that the history already had. */
   readonly duplicates: number;
-  /** One for each file that was skipped. */
+  /** The reason for each file that was skipped. */
   readonly problems: readonly string[];
 }
 
@@ -51,7 +52,7 @@ export async function importResults(history: StoredHistory, paths: readonly stri
   return { files: segments.size, cases: countResults(kept), duplicates, problems };
 }
 
-/** The attempts of a case in one file are one result. */
+/** Counts the results in a segment. The attempts of a case in one file are one result. */
 function countResults(segment: Segment): number {
   const runsOf = (key: string): number => new Set(samplesIn(segment, key).map(({ run }) => run.id)).size;
   return segment.series.keys().reduce((sum, key) => sum + runsOf(key), 0);
@@ -67,7 +68,7 @@ async function filesAt(path: string): Promise<readonly string[]> {
 }
 
 async function segmentOfFile(file: string, id: string, { cases, at }: JunitFile): Promise<Segment> {
-  // A result from the future would count as the latest one until then.
+  // The time is capped, because a result from the future would count as the latest one until then.
   const run = { id, at: Math.min(at ?? (await stat(file)).mtime.getTime(), Date.now()), pool: '' };
   return buildSegment(
     numberRepeated(cases).map((one) => [caseKey(one), toSamples(run, [...(one.earlier ?? []), one])]),

@@ -13,17 +13,21 @@ import { StoredHistory } from './stored-history.ts';
 
 type Results = Pick<RunReport, 'startedAt' | 'cases' | 'tests'>;
 
+/** The history of a suite, as one run reads and extends it. */
 export interface SuiteHistory {
-  /** For a test that this branch has not run, those of the default or the most recent branch. */
+  /** Returns the samples of a test. If this branch has none, they come from the default or the most recent branch. */
   readonly samplesOf: History;
-  /** The last run with this selection: on this branch, or else on the one that `samplesOf` uses. */
+  /** Returns the last run with this selection: on this branch, or else on the one that `samplesOf` falls back to. */
   lastRun(selection: string): LastRun;
-  /** @param selection absent if later runs must not be compared with this one */
+  /**
+   * Adds the results of a run.
+   * @param selection absent if later runs must not be compared with this one
+   */
   record(report: Results, selection?: string): Promise<void>;
 }
 
 export interface LastRun {
-  /** The cases that it has not skipped. Empty if there is no such run. */
+  /** The cases that the run has not skipped. Empty if there is no such run. */
   readonly cases: readonly CaseName[];
   readonly branch: 'own' | 'other';
 }
@@ -33,18 +37,20 @@ export interface HistoryLocation extends SuiteIdentity {
 }
 
 interface HistoryDependencies {
-  /** Null: the history of this machine. */
+  /** The cluster that stores the history, or null for the history on this machine. */
   readonly client: QuorateClient | null;
   readonly env: NodeJS.ProcessEnv;
   readonly onEvent: TestRunListener;
 }
 
-/** A run does not need its history, so failures to read or write it are only reported as events. */
+/**
+ * Reads the history of a suite. A run works without it, so failures to read or write it are only reported as events.
+ */
 export async function openHistory(
   { client, env, onEvent }: HistoryDependencies,
-  place: HistoryLocation,
+  location: HistoryLocation,
 ): Promise<SuiteHistory> {
-  const stored = locateHistory(env, client, place);
+  const stored = locateHistory(env, client, location);
   const report = (operation: 'read' | 'write', error: unknown): void => {
     if (!isClientError(error) && !(error instanceof Error && 'code' in error)) throw error;
     onEvent({ kind: 'historyFailed', operation, reason: error.message });
@@ -69,6 +75,7 @@ export async function openHistory(
   };
 }
 
+/** Returns the stored history of a branch, in the cluster or else on this machine, without reading it yet. */
 export function locateHistory(
   env: NodeJS.ProcessEnv,
   client: QuorateClient | null,
@@ -78,13 +85,16 @@ export function locateHistory(
   return new StoredHistory(store, { branch, defaults: defaultBranches(env) });
 }
 
-/** A skipped attempt says nothing about its case. */
+/** Returns the attempts of a case as samples. Skipped attempts are left out, because they say nothing about it. */
 export function toSamples(run: Run, attempts: readonly Pick<CaseResult, 'status' | 'ms'>[]): readonly RunSample[] {
   const executed = attempts.filter(({ status }) => status !== 'skipped');
   return executed.map(({ status, ms }) => ({ run, at: run.at, ms, passed: status === 'passed' }));
 }
 
-/** Each pool is a run of its own, because a test that passes in one and fails in another is not flaky. */
+/**
+ * Returns the results of a test run as a segment. Each pool is stored as a run of its own, because a test that passes
+ * in one pool and fails in another is not flaky.
+ */
 function segmentOfReport({ startedAt, cases, tests }: Results, selection: string | undefined): Segment {
   const segments = Array.from(
     Map.groupBy(tests, ({ pool }) => pool),
@@ -99,7 +109,7 @@ function segmentOfReport({ startedAt, cases, tests }: Results, selection: string
   return new BranchHistory(segments).toSegment();
 }
 
-/** A test that equals its case is not stored a second time. */
+/** Returns the segment of one pool. A test whose samples equal those of its case is not stored a second time. */
 function segmentOfRun(run: Run, { cases, tests }: Pick<Report, 'cases' | 'tests'>): Segment {
   const series = new Map(cases.map((one) => [caseKey(one), toSamples(run, one.attempts)]));
   for (const { test, runs } of tests) {

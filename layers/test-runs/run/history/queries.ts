@@ -3,32 +3,36 @@ import { durationOf } from '../../../../src/testing/estimates.ts';
 import type { BranchHistory, Subject } from './branch-history.ts';
 import type { RunSample } from './segment.ts';
 
+/** The statistics of one case over its history. */
 export interface Summary {
   readonly name: string;
   readonly runs: number;
-  /** Those in which it both failed and passed. */
+  /** The number of runs in which the case both failed and passed. */
   readonly flakyRuns: number;
   readonly attempts: number;
   readonly failures: number;
   readonly medianMs: number;
   readonly p90Ms: number;
-  /** RFC 3339. */
+  /** The time of the latest run, in RFC 3339 format. */
   readonly lastRunAt: string;
 }
 
+/** One attempt of a test in the history. */
 export interface PastResult {
   readonly name: string;
-  /** RFC 3339. */
+  /** The time of the run, in RFC 3339 format. */
   readonly at: string;
   readonly pool: string;
   readonly passed: boolean;
   readonly ms: number;
 }
 
-/** A test that recovered only once was probably broken and then repaired. */
+/**
+ * The number of recoveries that make a test flaky. A test that recovered only once was probably broken and repaired.
+ */
 const FLAKY_RECOVERIES = 2;
 
-/** The highest share of failed attempts comes first. */
+/** Returns the flaky cases, with the highest share of failed attempts first. */
 export function flakyTests(history: BranchHistory): readonly Summary[] {
   return summariesOf(history, isFlaky).toSorted((a, b) => b.failures / b.attempts - a.failures / a.attempts);
 }
@@ -37,7 +41,7 @@ export function slowestTests(history: BranchHistory): readonly Summary[] {
   return summariesOf(history, () => true).toSorted((a, b) => b.medianMs - a.medianMs);
 }
 
-/** The results of the test with this name, or else of all tests whose names contain it. The newest come first. */
+/** Returns the results of the test with this name, or else of all tests whose names contain it, newest first. */
 export function resultsOfTest(history: BranchHistory, wanted: string): readonly PastResult[] {
   return findSubjects(history, wanted).flatMap(({ key, name }) =>
     history
@@ -47,7 +51,9 @@ export function resultsOfTest(history: BranchHistory, wanted: string): readonly 
   );
 }
 
-/** A case hides the whole test of the same name. */
+/**
+ * Returns the subjects with this name, or else those whose names contain it. If any is a case, whole tests are omitted.
+ */
 function findSubjects(history: BranchHistory, wanted: string): readonly Subject[] {
   const similar = subjectsByName(history).filter(({ name }) => name.includes(wanted));
   const exact = similar.filter(({ name }) => name === wanted);
@@ -55,7 +61,7 @@ function findSubjects(history: BranchHistory, wanted: string): readonly Subject[
   return found.some(isCase) ? found.filter(isCase) : found;
 }
 
-/** The order of the history itself depends on how its segments were merged. */
+/** Returns the subjects sorted by name, because the order of the history depends on how its segments were merged. */
 function subjectsByName(history: BranchHistory): readonly Subject[] {
   return history.subjects().toSorted((a, b) => compareNames(a.name, b.name) || compareNames(a.key, b.key));
 }
@@ -85,7 +91,10 @@ function summarize(name: string, samples: readonly RunSample[]): Summary {
   };
 }
 
-/** Without retries, as in most imported results, only the changes between runs reveal a flaky test. */
+/**
+ * Returns whether a case failed and passed in one run, or has recovered repeatedly in one pool. Without retries, as in
+ * most imported results, only the changes between runs reveal a flaky test.
+ */
 function isFlaky(samples: readonly RunSample[]): boolean {
   const pools = Map.groupBy(samples, ({ run }) => run.pool).values();
   return countFlakyRuns(samples) > 0 || pools.some((own) => countRecoveries(own) >= FLAKY_RECOVERIES);

@@ -14,9 +14,9 @@ import { FORMAT } from './segment.ts';
 /** The segments of all branches of one suite. A name is written only once, and expires after `testHistoryTtlMs`. */
 export interface SegmentStore {
   list(): Promise<readonly StoredSegment[]>;
-  /** Completely or not at all. */
+  /** Writes a segment, either completely or not at all. */
   write(name: string, bytes: Uint8Array<ArrayBuffer>): Promise<void>;
-  /** It may be gone already. */
+  /** Removes a segment, unless it is already gone. */
   remove(name: string): Promise<void>;
 }
 
@@ -24,18 +24,21 @@ export interface StoredSegment {
   readonly name: string;
   readonly bytes: number;
   readonly writtenAt: number;
-  /** Null: it is missing. */
+  /** Returns the content of the segment, or null if it is missing. */
   read(): Promise<Uint8Array | null>;
 }
 
 const SPACE = 'test-history';
 const UNFINISHED = '.part';
 
-/** Names of suites and branches may be long and contain any character. */
+/**
+ * Returns a short hash to store in place of the name of a suite or branch, which may be long and contain any character.
+ */
 export function shortHash(text: string): string {
   return hash('sha256', text).slice(0, 24);
 }
 
+/** Returns a store that keeps each segment as a named blob of a project. */
 export function clusterStore(client: QuorateClient, suite: string, project: string | undefined): SegmentStore {
   const place = { space: SPACE, project };
   const prefix = `${FORMAT}/${shortHash(suite)}/`;
@@ -58,7 +61,7 @@ export function clusterStore(client: QuorateClient, suite: string, project: stri
   };
 }
 
-/** In the cache folder of the user. */
+/** Returns a store that keeps each segment as a file in the cache folder of the user. */
 export function localStore(env: NodeJS.ProcessEnv, suite: string): SegmentStore {
   const folder = join(userCache(env, SPACE), FORMAT, shortHash(suite));
   const remove = (name: string): Promise<void> => rm(join(folder, name), { force: true });
@@ -67,7 +70,7 @@ export function localStore(env: NodeJS.ProcessEnv, suite: string): SegmentStore 
     async write(name, bytes) {
       const path = join(folder, name);
       await mkdir(folder, { recursive: true, mode: 0o700 });
-      // It must be on the disk before the segments that it replaces are removed.
+      // The segment must be on the disk before the segments that it replaces are removed.
       await writeFile(path + UNFINISHED, bytes, { flush: true });
       await rename(path + UNFINISHED, path);
       for (const file of await listFiles(folder)) if (hasExpired(file)) await remove(file.name);
@@ -76,7 +79,10 @@ export function localStore(env: NodeJS.ProcessEnv, suite: string): SegmentStore 
   };
 }
 
-/** A file that is deleted concurrently stays in the list, so that the reader notices it and looks for its replacement. */
+/**
+ * Lists the files of a store. A file that is deleted concurrently stays in the list, so that the reader notices that it
+ * is missing and looks for its replacement.
+ */
 async function listFiles(folder: string): Promise<readonly StoredSegment[]> {
   const names = (await readdir(folder).catch(nullIfMissing)) ?? [];
   return Promise.all(

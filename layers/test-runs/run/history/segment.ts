@@ -9,9 +9,9 @@ export interface Run {
   readonly id: string;
   readonly at: number;
   readonly pool: string;
-  /** A hash of its command and filters. Absent: later runs are not compared with this one. */
+  /** A hash of the run's command and filters. If it is absent, later runs are not compared with this one. */
   readonly selection?: string;
-  /** The keys of its failures outside of cases, as in a hook. These disappear when they are repaired. */
+  /** The keys of the run's failures outside of cases, as in a hook. These disappear when they are repaired. */
   readonly outside?: readonly string[];
 }
 
@@ -22,19 +22,24 @@ export interface RunSample extends Sample {
 /** An immutable part of a history. Several segments may contain the same run. */
 export interface Segment {
   readonly runs: readonly Run[];
-  /** Two numbers for each sample, oldest first: the index of its run, and twice its ticks plus 1 if it passed. */
+  /**
+   * The samples of each key, oldest first. A sample is two numbers: the index of its run, and twice its duration in
+   * ticks plus 1 if it passed.
+   */
   readonly series: ReadonlyMap<string, readonly number[]>;
 }
 
 const TICKS_PER_MS = 10;
-/** With the result, they fit into 32 bits. That is 59 hours. */
+/** The longest duration of a sample, which is 59 hours. Together with the result, it fits into 32 bits. */
 const MAX_TICKS = 2 ** 31 - 1;
 
-/** Part of the name of each segment, so that no version reads or removes those of another. */
+/**
+ * The version of the format. It is part of each segment's name, so that no version reads or removes those of another.
+ */
 export const FORMAT = 'v1';
 
 const UNCOMPRESSED_BYTES = 8 * LIMITS.testHistoryBytes;
-/** The range of `Date`. */
+/** The largest time in milliseconds, before or after 1970, that `Date` can represent. */
 const LAST_TIME = 8.64e15;
 
 const storedSegment = z.object({
@@ -52,7 +57,10 @@ const storedSegment = z.object({
   samples: z.array(z.custom<readonly number[]>((value) => Array.isArray(value) && value.every(Number.isInteger))),
 });
 
-/** @param entries each key once, with its samples in their order. Only the newest are kept */
+/**
+ * Builds a segment, which keeps only the newest samples of each key.
+ * @param entries each key once, with its samples in their order
+ */
 export function buildSegment(entries: Iterable<readonly [key: string, samples: readonly RunSample[]]>): Segment {
   const runs: Run[] = [];
   const indexes = new Map<string, number>();
@@ -80,7 +88,7 @@ export function samplesIn({ runs, series }: Segment, key: string): readonly RunS
   return samples;
 }
 
-/** The keys that have a sample of this run. */
+/** Returns the keys that have a sample of this run. */
 export function keysOfRun({ runs, series }: Segment, id: string): readonly string[] {
   const index = runs.findIndex((run) => run.id === id);
   if (index === -1) return [];
@@ -89,7 +97,10 @@ export function keysOfRun({ runs, series }: Segment, id: string): readonly strin
   return [...series].filter(([, numbers]) => hasSample(numbers)).map(([key]) => key);
 }
 
-/** The newest samples, oldest first. Those of a run come from the first list that has any, so none counts twice. */
+/**
+ * Merges lists of samples, and returns the newest samples, oldest first. The samples of a run come from the first list
+ * that has any, so none counts twice.
+ */
 export function mergeSamples(lists: readonly (readonly RunSample[])[]): readonly RunSample[] {
   const filled = lists.filter(({ length }) => length > 0);
   if (filled.length <= 1) return filled[0] ?? [];
@@ -101,19 +112,19 @@ export function mergeSamples(lists: readonly (readonly RunSample[])[]): readonly
   return merged.sort((a, b) => compareRuns(a.run, b.run)).slice(-LIMITS.testHistorySamples);
 }
 
-/** A total order, so that all processes that merge keep the same samples. */
+/** Orders runs by time and id. The order is total, so that all processes that merge keep the same samples. */
 function compareRuns(a: Run, b: Run): number {
   return a.at - b.at || Number(a.id > b.id) - Number(a.id < b.id);
 }
 
-/** Empty if it has only one run. */
+/** Returns a segment without the oldest quarter of its runs. The result is empty if the segment has only one run. */
 function withoutOldestRuns(segment: Segment): Segment {
   const { runs, series } = segment;
   const kept = new Set(runs.toSorted(compareRuns).slice(Math.ceil(runs.length / 4)));
   return buildSegment(series.keys().map((key) => [key, samplesIn(segment, key).filter(({ run }) => kept.has(run))]));
 }
 
-/** The oldest runs are left out until it fits. */
+/** Encodes and compresses a segment. The oldest runs are left out until it fits into `maxBytes`. */
 export function encodeSegment(segment: Segment, maxBytes: number = LIMITS.testHistoryBytes): Uint8Array<ArrayBuffer> {
   const { runs, series } = segment;
   const packed = pack({ runs, keys: [...series.keys()], samples: [...series.values()] });
@@ -122,13 +133,14 @@ export function encodeSegment(segment: Segment, maxBytes: number = LIMITS.testHi
   return fits || runs.length === 0 ? bytes : encodeSegment(withoutOldestRuns(segment), maxBytes);
 }
 
-/** Null: it is damaged. */
+/** Decodes a segment, or returns null if it is damaged. */
 export function decodeSegment(bytes: Uint8Array): Segment | null {
   try {
     const packed = zstdDecompressSync(bytes, { maxOutputLength: UNCOMPRESSED_BYTES });
     const { runs, keys, samples } = storedSegment.parse(unpack(packed));
     return { runs, series: new Map(keys.map((key, at) => [key, samples[at] ?? []])) };
   } catch {
+    // The bytes are not a valid segment. Readers skip it and use the rest of the history.
     return null;
   }
 }

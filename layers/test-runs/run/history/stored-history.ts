@@ -6,12 +6,15 @@ import { decodeSegment, encodeSegment, type Segment } from './segment.ts';
 
 /** When a branch has this many segments, they are merged into one. */
 const MERGED_SEGMENTS = 8;
-/** Each segment expires by itself. Merging renews the old ones of a branch that is in use. */
+/**
+ * The age at which the segments of a branch are merged again. Each segment expires by itself, and merging renews the
+ * old ones of a branch that is in use.
+ */
 const RENEWED_AFTER_MS = 24 * 60 * 60 * 1000;
-/** Another run may merge segments between their listing and their reading. */
+/** How often a read is tried, because another run may merge segments between their listing and their reading. */
 const READ_ATTEMPTS = 3;
 
-/** By the hash of the branch, the most recently written first. */
+/** The segments of each branch by the hash of its name, with the most recently written first. */
 type Branches = ReadonlyMap<string, readonly StoredSegment[]>;
 
 /**
@@ -22,7 +25,7 @@ export class StoredHistory {
   readonly #store: SegmentStore;
   readonly #branch: string;
   readonly #defaults: readonly string[];
-  /** By their names. Null: it is damaged. */
+  /** The segments that were read or written, by their names. A damaged segment is null. */
   readonly #loaded = new Map<string, Segment | null>();
 
   constructor(store: SegmentStore, options: { readonly branch: string; readonly defaults: readonly string[] }) {
@@ -35,7 +38,7 @@ export class StoredHistory {
     return this.#read(() => this.#branch);
   }
 
-  /** That of the default branch, or else of the most recent one. Empty if that is this branch. */
+  /** Reads the history of the default branch, or else of the most recent one. It is empty if that is this branch. */
   readFallback(): Promise<BranchHistory> {
     return this.#read((branches) => {
       const [first] = this.#byImportance(branches);
@@ -62,7 +65,10 @@ export class StoredHistory {
     }
   }
 
-  /** Only what was read is removed, and only after its replacement is stored under a new name. */
+  /**
+   * Merges the segments if needed. It removes only those that it has read, and only after their replacement is stored
+   * under a new name.
+   */
   async #compact(listed: readonly StoredSegment[]): Promise<void> {
     const found = await this.#load(listed);
     if (!needsCompaction(found)) return;
@@ -79,7 +85,7 @@ export class StoredHistory {
     return [...new Set([...this.#defaults.filter((branch) => branches.has(branch)), ...branches.keys()])];
   }
 
-  /** @returns those that are not missing */
+  /** Reads the segments that are not loaded yet, and returns all listed ones that are neither missing nor too large. */
   async #load(listed: readonly StoredSegment[]): Promise<readonly StoredSegment[]> {
     await Promise.all(
       listed.map(async (stored) => {
@@ -91,7 +97,7 @@ export class StoredHistory {
     return listed.filter(({ name }) => this.#loaded.has(name));
   }
 
-  /** With the oldest segment first, the samples are usually in their order already. */
+  /** Joins loaded segments into a history. With the oldest segment first, the samples are usually in order already. */
   #union(found: readonly StoredSegment[]): BranchHistory {
     return new BranchHistory(found.flatMap(({ name }) => this.#loaded.get(name) ?? []).toReversed());
   }

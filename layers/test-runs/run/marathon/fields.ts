@@ -28,7 +28,7 @@ function numberLike(form: RegExp, what: string, min: number, max: number): z.Zod
     .pipe(z.number().min(min, message).max(max, message));
 }
 
-/** An instant, or a duration that is added to `now`; as milliseconds since 1970. */
+/** Returns the schema of an instant, or of a duration that is added to `now`. It yields milliseconds since 1970. */
 export function timeLimit(now: number): z.ZodType<number> {
   const message = 'must be in the past: an instant as 2026-03-14T09:00:00Z, or a negative duration as -PT1H or -P30D';
   const parse = (value: string): number =>
@@ -38,7 +38,10 @@ export function timeLimit(now: number): z.ZodType<number> {
   return parsedBy(parse, message).pipe(z.number().max(now, message)).default(0);
 }
 
-/** Whether an expression of Java matches a whole name. RE2 knows its `(?i)` and `\Q`, JavaScript its lookarounds. */
+/**
+ * The schema of a regular expression of Java, which yields a function that tests a whole name. RE2 understands Java's
+ * `(?i)` and `\Q`, and JavaScript its lookarounds, so both are tried.
+ */
 export const regex = parsedBy((source): ((name: string) => boolean) => {
   try {
     const pattern = RE2JS.compile(source);
@@ -60,7 +63,7 @@ function parsedBy<Value>(parse: (value: string) => Value, message: string): z.Zo
   });
 }
 
-/** One alternative of a union, selected by its `type`. */
+/** Returns the schema of one alternative of a union, which is selected by its `type`. */
 export function kind<const Type extends string, Shape extends z.ZodRawShape>(
   type: Type | readonly Type[],
   shape: Shape,

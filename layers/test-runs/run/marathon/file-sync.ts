@@ -24,7 +24,10 @@ const pulled = z
     groupedBy: GROUPS[one.aggregationMode],
   }));
 
-/** Unlike all other paths, Marathon looks for this one in the current folder. It cannot push to the data of an app either. */
+/**
+ * A file to push. Unlike all other paths, Marathon looks for this one in the current folder. Marathon cannot push to
+ * the data of an app, so that root is refused here too.
+ */
 const pushed = z
   .strictObject({ path: text.min(1, 'must be a path'), pathRoot: pathRoot.exclude(['APP_DATA']).default('LOCAL_TMP') })
   .transform((one): PushedFile => ({ path: one.path, root: one.pathRoot }));
@@ -47,7 +50,7 @@ export const allureSchema = z
     one.enabled ? [{ path: namesIn(one.relativeResultsDirectory).join('/'), root: one.pathRoot, groupedBy: [] }] : [],
   );
 
-/** A slash at the beginning does not make the path absolute. */
+/** Splits a path into its names. A slash at the beginning does not make the path absolute. */
 function namesIn(path: string): readonly string[] {
   return path.split('/').filter((name) => name !== '' && name !== '.');
 }

@@ -10,9 +10,9 @@ import { flag, kind, regex, text, whole } from './fields.ts';
 
 interface Filter {
   readonly matches: (test: Test) => boolean;
-  /** Whether it distinguishes the tests of one class. */
+  /** Whether the filter distinguishes the tests of one class. */
   readonly splits: boolean;
-  /** It compares the name of a class or package, which even a file that cannot be loaded has. */
+  /** Whether the filter compares the name of a class or package, which even a file that cannot be loaded has. */
   readonly namesSuite?: boolean;
 }
 
@@ -55,7 +55,10 @@ const fragmentation = kind('fragmentation', { enabled, index: whole(0), count: w
   .refine(({ index, count }) => index < count, { path: ['index'], error: 'must be less than count' })
   .transform((one) => (one.enabled ? fragment(one.index, one.count) : null));
 
-/** The section `filteringConfiguration`. @param folder that of the Marathonfile */
+/**
+ * Returns the schema of the section `filteringConfiguration`.
+ * @param folder the folder of the Marathonfile
+ */
 export function filteringSchema(folder: string): z.ZodType<Pick<Settings, 'filter' | 'split'>> {
   const list: z.ZodType<readonly (Filter | null)[]> = z.array(
     z.discriminatedUnion('type', [
@@ -102,7 +105,7 @@ async function readNameFilter(
   }
 }
 
-/** A disabled filter is null, and has no effect. */
+/** Combines filters. A disabled filter is null and has no effect, and the result is null if all are disabled. */
 function compose(op: z.output<typeof operation>, filters: readonly (Filter | null)[]): Filter | null {
   const active = filters.filter((one) => one !== null);
   if (active.length === 0) return null;
@@ -115,7 +118,10 @@ function compose(op: z.output<typeof operation>, filters: readonly (Filter | nul
   return { matches: operations[op], splits: active.some(({ splits }) => splits) };
 }
 
-/** The same fragments as in Marathon, which divides the MD5 hash of the name as a signed number. */
+/**
+ * Returns the filter for one of `count` fragments. The fragments are the same as in Marathon, which divides the MD5
+ * hash of the name as a signed number.
+ */
 function fragment(index: number, count: number): Filter {
   const numberOf = ({ suite, name, method }: Test): bigint =>
     BigInt.asIntN(128, BigInt(`0x${hash('md5', qualifiedName({ suite, name: method ?? name }))}`));

@@ -13,7 +13,7 @@ interface Problem {
   readonly message: string;
 }
 
-/** `${NAME}` or `${NAME:-default}`; a second `$` before it makes it text. */
+/** Matches `${NAME}` or `${NAME:-default}`. A second `$` before it makes it literal text. */
 const VARIABLE = /(\$?)\$\{(\w+)(?::-([^}\n]*))?\}/g;
 const NULL = /^(~|null|)$/i;
 
@@ -54,7 +54,10 @@ interface ParsedFile<Value> {
   readonly notices: readonly string[];
 }
 
-/** @throws UsageError with all problems, each with its line */
+/**
+ * Reads a Marathonfile, replaces its variables, and checks it against the schema.
+ * @throws UsageError with all problems, each with its line
+ */
 export async function parseMarathonfile<Value>(
   file: string,
   env: NodeJS.ProcessEnv,
@@ -89,7 +92,7 @@ export async function parseMarathonfile<Value>(
   return { read: result.data, written: value, notices };
 }
 
-/** @returns the warnings about those that are not switched off */
+/** Removes the `IGNORED_OPTIONS` from the file, and returns warnings about those that were not switched off. */
 function removeIgnored(file: unknown): readonly string[] {
   const remove = (section: unknown, [key = '', ...rest]: readonly string[]): readonly string[] => {
     if (typeof section !== 'object' || section === null || !(key in section)) return [];
@@ -106,7 +109,7 @@ function removeIgnored(file: unknown): readonly string[] {
   });
 }
 
-/** @returns those of `LENIENT_OPTIONS` that cannot be used. Each item of a list counts by itself */
+/** Returns those of the `LENIENT_OPTIONS` that cannot be used. Each item of a list counts by itself. */
 function findInvalidEntries(
   file: unknown,
   issues: readonly z.core.$ZodIssue[],
@@ -144,7 +147,7 @@ function removeAt(file: unknown, path: Path): void {
   else if (typeof parent === 'object' && parent !== null) Reflect.deleteProperty(parent, key);
 }
 
-/** Marathon replaces variables before it parses, so one can hold a whole list. */
+/** Replaces the variables in the text. Marathon does this before it parses, so a variable can hold a whole list. */
 function substitute(text: string, env: NodeJS.ProcessEnv): { source: string; unset: ReadonlySet<string> } {
   const unset = new Set<string>();
   const source = text.replaceAll(VARIABLE, (reference, escape: string, name: string, fallback: string | undefined) => {
@@ -155,7 +158,7 @@ function substitute(text: string, env: NodeJS.ProcessEnv): { source: string; uns
   return { source, unset };
 }
 
-/** Variables in comments and ignored options need no value. */
+/** Returns a problem for each use of these unset variables. Variables in comments and ignored options need no value. */
 function findUnset(document: Document, unset: ReadonlySet<string>): readonly Problem[] {
   const problems: Problem[] = [];
   visit(document, {
@@ -169,7 +172,7 @@ function findUnset(document: Document, unset: ReadonlySet<string>): readonly Pro
   return problems;
 }
 
-/** A key without a value counts as absent. */
+/** Returns the document as plain data, in which a key without a value is absent. */
 function toPlainValue(document: Document, file: string): unknown {
   const isNull = (node: unknown): boolean => isScalar(node) && node.type === 'PLAIN' && NULL.test(node.source ?? '');
   visit(document, { Pair: (_key, { value }) => (isNull(value) ? visit.REMOVE : undefined) });
@@ -182,14 +185,15 @@ function toPlainValue(document: Document, file: string): unknown {
 }
 
 function toProblems(issue: z.core.$ZodIssue, document: Document): readonly Problem[] {
-  const at = (path: Path, message: string): Problem => ({
+  const problemAt = (path: Path, message: string): Problem => ({
     offset: findOffset(document, path),
     message: `${path.filter((key) => typeof key === 'string').join('.') || 'the file'} ${message}`,
   });
-  if (issue.code !== 'unrecognized_keys') return [at(issue.path, describeIssue(issue, document.getIn(issue.path)))];
+  if (issue.code !== 'unrecognized_keys')
+    return [problemAt(issue.path, describeIssue(issue, document.getIn(issue.path)))];
   return issue.keys.map((key) => {
     const instead = UNSUPPORTED_OPTIONS.get(key);
-    return at(
+    return problemAt(
       [...issue.path, key],
       instead === undefined ? 'is unknown: check its spelling and indentation' : `is not supported: ${instead}`,
     );
@@ -210,7 +214,7 @@ function describeRule(issue: z.core.$ZodIssue): string {
   return 'options' in issue ? `must be one of ${issue.options?.join(', ')}` : issue.message;
 }
 
-/** Where the key or item is written; for a missing one, its parent. */
+/** Returns the offset at which a key or item is written, or that of its parent if it is missing. */
 function findOffset(document: Document, path: Path): number {
   if (path.length === 0) return 0;
   const parent = document.getIn(path.slice(0, -1), true);

@@ -22,14 +22,17 @@ import { vendorSchema } from './vendor.ts';
 
 interface ReadOptions {
   readonly env: NodeJS.ProcessEnv;
-  /** In milliseconds since 1970. */
+  /** The current time, in milliseconds since 1970. */
   readonly now: number;
 }
 
 type Marathonfile = z.output<ReturnType<typeof fileSchema>>;
 
 const MINUTE_MS = 60_000;
-/** Marathon has no limit by default, so a test that always hangs would keep a shared device for good. */
+/**
+ * How often a test without a result runs again. Marathon has no limit by default, with which a test that always hangs
+ * would keep a shared device forever.
+ */
 const DEFAULT_UNCOMPLETED_RETRIES = 3;
 const NO_HOST_ACCESS =
   'ignoring testAccessConfiguration in the Marathonfile: tests that need it fail, as do failed assumptions';
@@ -41,7 +44,10 @@ const WrittenFilters = z.object({ filteringConfiguration: z.unknown() });
 const percentile = decimal(0, 100).default(50);
 const runs = whole(1, LIMITS.testRuns);
 
-/** What the file leaves out has the default of Marathon. @throws UsageError with all problems of the file */
+/**
+ * Returns the settings of a Marathonfile. What the file leaves out has the default of Marathon.
+ * @throws UsageError with all problems of the file
+ */
 export async function readMarathonfile(file: string, { env, now }: ReadOptions): Promise<Settings> {
   const folder = dirname(file);
   const { read, written, notices } = await parseMarathonfile(file, env, fileSchema(folder, now));
@@ -174,7 +180,7 @@ function flakinessSchema(now: number): z.ZodType<Repetition> {
   ]);
 }
 
-/** How often each test runs. */
+/** The section `shardingStrategy`, as the number of times that each test runs. */
 const shardingSchema: z.ZodType<number> = z.discriminatedUnion('type', [
   kind('parallel', {}).transform(() => 1),
   kind('count', { count: runs }).transform(({ count }) => count),
@@ -193,12 +199,12 @@ const executionSchema = z.strictObject({
   fast: flag.default(true),
 });
 
-/** Earlier versions of Marathon have a list here. */
+/** Converts a list of pooling strategies, which earlier versions of Marathon use, to the type `combo`. */
 function listAsCombo(pooling: unknown): unknown {
   return Array.isArray(pooling) ? { type: 'combo', list: pooling } : pooling;
 }
 
-/** The labels that form pools. They are named like the types. */
+/** The section `poolingStrategy`, as the labels that form pools. The labels are named like the types. */
 const poolingSchema: z.ZodType<readonly string[]> = z.discriminatedUnion('type', [
   kind('omni', {}).transform(() => []),
   kind(['abi', 'manufacturer', 'device-model', 'os-version'], {}).transform(({ type }) => [type]),

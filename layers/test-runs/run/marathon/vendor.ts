@@ -8,7 +8,10 @@ import { screenRecordingSchema } from './screen-recording.ts';
 const instrumentationArgs = z.record(z.string(), text).default({});
 const off = flag.default(false);
 
-/** The section `vendorConfiguration`, with the defaults of Marathon. @param folder that of the Marathonfile */
+/**
+ * Returns the schema of the section `vendorConfiguration`, with the defaults of Marathon.
+ * @param folder the folder of the Marathonfile
+ */
 export function vendorSchema(folder: string): z.ZodType<AndroidSettings> {
   const apk = text.min(1, 'must be the path of an APK').transform((path) => resolve(folder, path));
   const apks = z.array(apk).default([]);
@@ -39,7 +42,7 @@ export function vendorSchema(folder: string): z.ZodType<AndroidSettings> {
     fileSyncConfiguration: fileSyncSchema.prefault({}),
     allureConfiguration: allureSchema.prefault({}),
   });
-  // The keys of another vendor would all be reported as unknown.
+  // The type is checked first, because the keys of another vendor would all be reported as unknown.
   const type = z.literal('Android', 'must be Android');
   return z
     .looseObject({ type })

@@ -4,19 +4,20 @@ import { listFolder } from './ignored-files.ts';
 import type { Place } from './places.ts';
 import { filesWithPaths, isEnvironment } from './python-environments.ts';
 
-/** Larger files in a folder `bin` are taken to be compiled programs. */
+/** The size of the largest script. Larger files in a folder `bin` are taken to be compiled programs. */
 const SCRIPT_BYTES = 64 * 1024;
 
 /** What must change in a copy of the dependencies, by paths in the work folder. */
 export interface Corrections {
-  /** All names of the copied folders. */
+  /** The copied folders, under all paths by which this machine knows them. */
   readonly places: readonly Place[];
-  /** Text files that contain one of these names. */
+  /** The text files that contain one of these paths. */
   readonly files: readonly string[];
   /** Virtual environments, whose interpreter a machine of the cluster may lack. */
   readonly environments: readonly Place[];
 }
 
+/** Returns what names a folder of this machine in the dependencies, and so must be corrected in each copy. */
 export function findCorrections(places: readonly Place[], dependencies: readonly Place[]): Corrections {
   const environments = dependencies.filter(({ source }) => isEnvironment(source));
   const files = dependencies.flatMap(({ source, path }) =>
@@ -27,7 +28,7 @@ export function findCorrections(places: readonly Place[], dependencies: readonly
   return { places, files, environments };
 }
 
-/** The contents of the files by which a virtual environment imports from other folders. */
+/** Returns the contents of the files by which a virtual environment imports from other folders. */
 export function editableReferences(environment: string): string {
   const files = filesWithPaths(environment).filter(
     (name) => /\.(?:pth|egg-link|py)$/.test(name) && name.startsWith('lib/'),
@@ -35,16 +36,17 @@ export function editableReferences(environment: string): string {
   return files.map((name) => textOf(join(environment, name))).join('\n');
 }
 
+/** Returns a function that tests whether the text contains the whole path of a folder. */
 export function namedIn(text: string): (place: Pick<Place, 'source'>) => boolean {
   return ({ source }) => new RegExp(`${RegExp.escape(source)}(?![\\w.-])`).test(text);
 }
 
-/** pnpm writes scripts with absolute paths into `.bin`, where npm has links. */
+/** Returns the files in `node_modules/.bin`. pnpm writes scripts with absolute paths there, where npm has links. */
 function shimsIn(packages: string): readonly string[] {
   return listFolder(join(packages, '.bin')).map(({ name }) => join('.bin', name));
 }
 
-/** Empty for links and for compiled programs. */
+/** Returns the text of a file, or an empty text for links and compiled programs. */
 function textOf(path: string): string {
   const stats = lstatSync(path);
   const isCandidate = stats.isFile() && (stats.size <= SCRIPT_BYTES || basename(dirname(path)) !== 'bin');

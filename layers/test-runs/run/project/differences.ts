@@ -11,11 +11,11 @@ import { withheldVariables } from './withheld.ts';
 /** Notices on how workers differ from the user's shell. None of them affects the result of a run. */
 
 const REPORT_FLAG = /^--(?:junit-?xml|html|report-log|json-report|outputFile|cov-report=(?:xml|html|json|lcov))\b/;
-/** What builds and installers leave, and so is not worth a notice. */
+/** Matches what builds and installers leave, which is not worth a notice. */
 const GENERATED =
   /(?:^|\/)(?:dist|build|lib|out|coverage|vendor|\.husky|[^/]*\.egg-info)\/|lock(?:\.json|\.yaml)?$|\.(?:s?o|a|d|map)$/;
 
-/** The differences that can change a result without any sign, to be shown before the run. */
+/** Returns notices on the differences that can change a result without any sign. They are shown before the run. */
 export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonly string[] {
   const above = about(
     settingsAbove(request),
@@ -33,7 +33,7 @@ export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonl
   return [...everywhere, ...uploadNotices(request, files), ...environmentNotices(request, files)];
 }
 
-/** Not every private file looks like a secret, so this names the ignored paths that the user has not asked for. */
+/** Names the ignored paths that are uploaded without being asked for, as not every private file looks like a secret. */
 function uploadNotices({ framework, workers }: ProjectRequest, files: ProjectFiles): readonly string[] {
   const { sources, ignored, cwd } = files;
   const asked = [...(workers.include ?? []), ...(framework.installed ?? [])].map((path) => join(cwd, path, '.'));
@@ -45,7 +45,7 @@ function uploadNotices({ framework, workers }: ProjectRequest, files: ProjectFil
 }
 
 /**
- * What the output names, and only this machine has.
+ * Returns hints about the variables, files and programs that the output names and that only this machine has.
  * @param output what failed tests or steps have printed, and the reasons of skips
  */
 export function hintsFor(request: ProjectRequest, files: ProjectFiles, output: string): readonly string[] {
@@ -76,7 +76,7 @@ export function hintsFor(request: ProjectRequest, files: ProjectFiles, output: s
   ];
 }
 
-/** What means something else for each batch than for the whole command. */
+/** Returns notices on the words of a command that mean something else for each batch than for the whole run. */
 function commandNotices(command: readonly string[]): readonly string[] {
   return [
     ...(command[0] === 'timeout' ? ['timeout limits each batch; put it before quorate to limit the whole run'] : []),
@@ -128,7 +128,7 @@ function environmentNotices(request: ProjectRequest, files: ProjectFiles): reado
   ];
 }
 
-/** What the framework finds by looking upwards from the root. */
+/** Returns the files above the root that the framework would find by looking upwards, and that workers do not get. */
 function settingsAbove({ root, framework, workers }: ProjectRequest): readonly string[] {
   const lacks = (names: readonly string[]): boolean => !names.some((name) => existsSync(join(root, name)));
   const names = [
@@ -144,11 +144,12 @@ function settingsAbove({ root, framework, workers }: ProjectRequest): readonly s
     .filter(existsSync);
 }
 
-/** Relative to the folder of the command, as `--include` needs them. */
+/** Returns the paths that workers must rebuild, relative to the folder of the command, as `--include` needs them. */
 function rebuiltPaths({ cwd, omitted }: ProjectFiles): readonly string[] {
   return omitted.filter(({ reason }) => reason === 'rebuilt').map(({ path }) => relative(`/${cwd}`, `/${path}`));
 }
 
+/** Returns one notice about these names, or none if there are no names. */
 function about(names: readonly string[], describe: (list: string) => string): readonly string[] {
   return names.length === 0 ? [] : [describe(nameSome(names))];
 }

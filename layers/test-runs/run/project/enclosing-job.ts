@@ -7,7 +7,10 @@ import type { WorkerSettings } from '../settings/settings.ts';
 
 type Inherited = Pick<JobSpec, 'queue' | 'priority' | 'isolation' | 'image' | 'services' | 'network'>;
 
-/** The job in which this process runs. Null: there is none, it belongs to another cluster, or the token cannot see it. */
+/**
+ * Returns the job in which this process runs, or null if there is none, it belongs to another cluster, or the token
+ * cannot see it.
+ */
 export async function findEnclosingJob({ jobs }: QuorateClient, env: NodeJS.ProcessEnv): Promise<JobView | null> {
   const id = env['QUORATE_JOB_ID'] ?? '';
   if (!isJobId(id)) return null;
@@ -17,16 +20,18 @@ export async function findEnclosingJob({ jobs }: QuorateClient, env: NodeJS.Proc
   });
 }
 
-/** Workers run where their job does, unless the user has chosen otherwise. */
+/**
+ * Returns the fields that workers take from the enclosing job. They run where it does, unless the user chose otherwise.
+ */
 export function inheritedFrom(job: Pick<JobView, 'spec'> | null, workers: WorkerSettings): Inherited {
   if (job === null) return {};
   const { queue, priority, isolation, image, services, network } = job.spec;
   const named = typeof image === 'string' ? { name: image } : image;
-  const place = { isolation, image: named && { ...named, entrypoint: [] }, services, network };
+  const environment = { isolation, image: named && { ...named, entrypoint: [] }, services, network };
   const wanted = {
     queue: workers.queue ?? queue,
     priority: workers.priority ?? priority,
-    ...((workers.image ?? workers.isolation) === undefined && place),
+    ...((workers.image ?? workers.isolation) === undefined && environment),
   };
   return Object.fromEntries(Object.entries(wanted).filter(([, value]) => value !== undefined));
 }

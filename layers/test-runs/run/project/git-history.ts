@@ -14,7 +14,10 @@ import { openCacheEntry, trimProjectCache, UNUSED_MS } from './project-cache.ts'
 export interface HistoryRequest {
   /** The top of a working copy, which may be a worktree or a submodule. */
   readonly folder: string;
-  /** `borrowed`: the copy stays on this machine. `limited`: a large repository comes without the contents of files. */
+  /**
+   * Which objects the copy has. With `borrowed` it uses those of the repository, and so must stay on this machine. With
+   * `limited`, a large repository comes without the contents of files.
+   */
   readonly objects: 'borrowed' | 'limited' | 'all';
   /** An empty folder that lasts while the entries are in use. */
   readonly scratch: string;
@@ -22,18 +25,24 @@ export interface HistoryRequest {
   readonly signal: AbortSignal;
 }
 
-/** Any other setting may hold credentials, or name files and programs of this machine. */
+/** Matches the settings that are copied. Any other may hold credentials, or name files and programs of this machine. */
 const SETTING =
   /^(?:core\.(?:filemode|autocrlf|eol|symlinks|abbrev)|extensions\.objectformat|user\.(?:name|email)|remote\..+\.(?:url|fetch)|branch\..+\.(?:remote|merge))$/;
 const CREDENTIALS_IN_URL = /(?<=:\/\/).*@|\?.*/g;
-/** Not the stash, which may hold ignored files. */
+/** The refs that are copied. The stash is not among them, because it may hold ignored files. */
 const REFS = ['refs/heads', 'refs/remotes', 'refs/tags'];
 
-/** The packs have all objects that the tips lead to. They also have those that were only in the index: `staged`. */
+/**
+ * The state of a cache of packs. The `packs` have all objects that the `tips` lead to, and also the `staged` objects,
+ * which were only in the index.
+ */
 const Packed = z.object({ tips: z.array(z.string()), packs: z.array(z.string()), staged: z.array(z.string()) });
 const NOTHING_PACKED: z.infer<typeof Packed> = { tips: [], packs: [], staged: [] };
 
-/** The entries of a `.git` with the history, branches, tags and index of a working copy. @throws Rejection */
+/**
+ * Returns the entries of a `.git` folder with the history, branches, tags and index of a working copy.
+ * @throws Rejection if the repository cannot be copied, for example because it is too large
+ */
 export async function copyHistory(request: HistoryRequest): Promise<readonly ScannedEntry[]> {
   const { folder, objects, scratch, signal } = request;
   const ask = async (...args: string[]): Promise<string> => (await git(folder, args, { signal })).toString();
@@ -70,7 +79,10 @@ function configOf(settings: string): string {
   return `[core]\nrepositoryformatversion = 1\n${sections.join('')}`;
 }
 
-/** Packs only what is new since the last run, so that the cluster has all other packs. */
+/**
+ * Returns the packs with the objects of a repository. It packs only what is new since the last run, so that the cluster
+ * already has all other packs.
+ */
 async function packObjects(
   request: HistoryRequest,
   common: string,
@@ -79,7 +91,9 @@ async function packObjects(
   const { folder, signal } = request;
   const filter = await filterFor(request);
   const cache = await openPackCache(request, filter);
-  const stored = Packed.safeParse(parseJsonOrNull(await readFile(join(cache, 'state'), 'utf8').catch(() => ''))).data;
+  // Without a readable state, as in the first run, everything is packed again.
+  const stateText = await readFile(join(cache, 'state'), 'utf8').catch(() => '');
+  const stored = Packed.safeParse(parseJsonOrNull(stateText)).data;
   const isUsable = stored?.packs.every((name) => existsSync(join(cache, name)));
   let packed = stored && isUsable ? stored : NOTHING_PACKED;
   // A partial clone must not fetch what it lacks, and git may have removed an earlier tip.
@@ -90,10 +104,11 @@ async function packObjects(
     return (await git(folder, [...list, '--stdin'], { signal, input: `${range.join('\n')}\n` })).toString();
   };
   let input = await listSince(packed.tips);
-  // What was unstaged, amended or deleted with its branch may be a secret.
+  // Old packs are dropped once they hold something that was unstaged, amended or deleted, because it may be a secret.
   if (!idsIn(input).isSupersetOf(new Set(packed.staged)) || !(await areReachable(folder, packed.tips, tips))) {
     await trimProjectCache(cache, UNUSED_MS);
-    [packed, input] = [NOTHING_PACKED, await listSince([])];
+    packed = NOTHING_PACKED;
+    input = await listSince([]);
   }
   if (idsIn(input).size > packed.staged.length) {
     // Git writes a pack among its objects and then renames it, which fails across file systems.
@@ -109,10 +124,11 @@ async function packObjects(
   return packed.packs.map((name) => describeAt(join(cache, name), `objects/pack/${name}`));
 }
 
-/** Whether the tips lead to all these commits and tags. Git fails if it has removed one. */
+/** Returns whether the tips lead to all these commits and tags. */
 async function areReachable(folder: string, objects: readonly string[], tips: readonly string[]): Promise<boolean> {
   if (new Set(objects).isSubsetOf(new Set(tips))) return true;
   const input = `${[...objects, ...tips.map((tip) => `^${tip}`)].join('\n')}\n`;
+  // Git fails if it has removed one of the objects, which is then not reachable either.
   const lost = await git(folder, ['rev-list', '--objects', '--filter=tree:0', '--stdin'], { input }).catch(() => null);
   return lost?.length === 0;
 }
@@ -129,10 +145,12 @@ async function filterFor({ folder, objects }: HistoryRequest): Promise<readonly 
   return bytes > LIMITS.testGitContentBytes ? ['--filter=blob:none'] : [];
 }
 
-/** A new folder is begun from time to time, so that packs do not pile up. */
+/** Returns the folder for the packs. A new folder is begun from time to time, so that packs do not pile up. */
 async function openPackCache({ folder, scratch, env }: HistoryRequest, filter: readonly string[]): Promise<string> {
+  // Only a shallow clone has this file.
   const shallow = await readFile(join(scratch, 'shallow'), 'utf8').catch(() => '');
   const key = [folder, filter, shallow, Math.floor(Date.now() / LIMITS.testDependenciesTtlMs)];
   const cache = join(userCache(env, 'test-git'), hash('sha256', JSON.stringify(key)).slice(0, 24));
+  // Without a usable cache, the packs are made for this run alone.
   return await openCacheEntry(cache).catch(() => scratch);
 }

@@ -7,16 +7,18 @@ import { isWithin, realPathOf } from './places.ts';
 
 /** What git ignores in a project. Paths are relative to its root. */
 
-/** What workers do not get. `rebuilt`: they build or install it themselves, or the command does not use it. */
+/**
+ * A path that workers do not get. `rebuilt` means that they build or install it, or that the command does not use it.
+ */
 export interface Omitted {
   readonly path: string;
   readonly reason: 'secret' | 'large' | 'rebuilt';
 }
 
-/** The state of tools, which they create again, and reports. */
+/** Matches reports, and the state that tools keep and can create again. */
 const TOOL_STATE =
   /^(?:\.(?:git|hg|svn|jj|idea|vscode|DS_Store|quorate.*|(?:pytest|mypy|ruff)_cache|tox|nox|gradle|turbo|nyc_output|coverage(?:\..*)?)|__pycache__|htmlcov|lcov-report|test-results|playwright-report|.*\.(?:swp|tsbuildinfo))$/;
-/** Their keys contain the folder of the project. */
+/** Matches the caches of Vite. A copy cannot use them, because their keys contain the folder of the project. */
 const VITE_CACHE = /\/\.(?:vite|vite-temp|vitest-cache)$/;
 
 const TEST_FILE =
@@ -32,12 +34,12 @@ const SETTINGS =
   /^\.|config|settings|local|secret|credential|\.(?:json|ya?ml|toml|ini|cfg|conf|properties|xml|pem|sh)$/i;
 const SECRET_TEXT =
   /PRIVATE KEY-----|\bmasked"?: ?true|\b(?:gh[pos]_|glpat-|AKIA|xox[bp]-|sk_live_)[\w-]{16}|:\/\/[^/\s:]{0,64}:[^/\s@$]{1,256}@|(?:secret|token|passw(?:or)?d|(?:api|access|secret|private)[-_]?key)(?:["']? ?[:=] ?["'](?![$^~<>]|\d+\.)[^\s"']{6}|(?: ?[:=] ?|>)[\w+/=!@#%-]{6,256}(?:$|<))/im;
-/** Larger files are data, not settings. */
+/** The size of the largest file that is searched for secrets. Larger files are data, not settings. */
 const SETTINGS_BYTES = 64 * 1024;
 
-/** The topmost files and folders that `sources` lack, without the state of tools. */
+/** Returns the topmost files and folders that are not among the `sources`, without the state of tools. */
 export function findIgnored(root: string, sources: readonly ScannedEntry[]): readonly string[] {
-  // The names of the sources and of the folders above them, by the path of their folder.
+  // This map has the names of the sources and of the folders above them, by the path of their folder.
   const known = new Map([['', new Set<string>()]]);
   const add = (path: string): void => {
     const slash = path.lastIndexOf('/');
@@ -53,7 +55,10 @@ export function findIgnored(root: string, sources: readonly ScannedEntry[]): rea
   );
 }
 
-/** A path and what can be read below it, without the state of tools. @param source where it really is */
+/**
+ * Yields a path and all that can be read below it, without the state of tools.
+ * @param source the real location of the path
+ */
 export function* walk(root: string, path: string, source = `${root}/${path}`): Generator<ScannedEntry, void> {
   try {
     const entry = describeAt(source, path);
@@ -61,14 +66,14 @@ export function* walk(root: string, path: string, source = `${root}/${path}`): G
     if (entry.kind !== 'other') yield entry;
     if (entry.kind !== 'directory') return;
   } catch {
-    // The command alone could not read it either.
+    // The user's command could not read this entry without Quorate either.
     return;
   }
   for (const { name } of listFolder(source))
     if (!TOOL_STATE.test(name)) yield* walk(root, join(path, name), `${source}/${name}`);
 }
 
-/** The entries of those paths that fit into the limits, each and together. The smallest are chosen first. */
+/** Returns the entries of those paths that fit into the limits, each and together. The smallest are chosen first. */
 export function withinLimits(root: string, paths: readonly string[]): ReadonlyMap<string, readonly ScannedEntry[]> {
   const measured = paths.map((path) => {
     const entries = [...walk(root, path).take(LIMITS.testIgnoredFiles + 1)];
@@ -82,7 +87,11 @@ export function withinLimits(root: string, paths: readonly string[]): ReadonlyMa
   return new Map(fitting.map(({ path, entries }) => [path, entries]));
 }
 
-/** Tests and their data often have invented passwords. @param holdsSecret knows the values of real secrets */
+/**
+ * Returns whether a file probably holds a secret. Tests and their data are mostly exempt, because they often have
+ * invented passwords.
+ * @param holdsSecret tests a text for the values of real secrets
+ */
 export function isLikelySecret(entry: ScannedEntry, holdsSecret: (text: string) => boolean): boolean {
   const { path } = entry;
   if (entry.kind !== 'file' || TEST_FILE.test(path)) return false;
@@ -94,15 +103,24 @@ export function isLikelySecret(entry: ScannedEntry, holdsSecret: (text: string) 
   return holdsSecret(text) || (!isTestData && !text.includes('\0') && SECRET_TEXT.test(text));
 }
 
-/** The language of the tool whose build folder this is. These folders are of no use to their tools at another path. */
+/**
+ * Returns the language of the tool whose build folder this is, or null if it is none. Such a folder is of no use to its
+ * tool at another path.
+ */
 export function builderOf(folder: string): 'rust' | 'java' | 'native' | null {
   const has = (...names: string[]): boolean => names.some((name) => existsSync(join(folder, name)));
   if (has('CMakeCache.txt', 'meson-private')) return 'native';
-  if (basename(folder) === 'target') return has('../Cargo.toml') ? 'rust' : has('../pom.xml') ? 'java' : null;
+  if (basename(folder) === 'target') {
+    if (has('../Cargo.toml')) return 'rust';
+    return has('../pom.xml') ? 'java' : null;
+  }
   return basename(folder) === 'build' && has('../build.gradle', '../build.gradle.kts', 'classes/java') ? 'java' : null;
 }
 
-/** The caches in a `node_modules` that are not worth copying. Others may hold programs that were downloaded. */
+/**
+ * Returns the caches in a `node_modules` that are not worth copying: those of Vite, and those with very many files.
+ * Other caches may hold programs that were downloaded.
+ */
 export function cachesIn(root: string, modules: string): readonly string[] {
   const pathsIn = (path: string): string[] => listFolder(join(root, path)).map(({ name }) => join(path, name));
   return [
@@ -111,7 +129,10 @@ export function cachesIn(root: string, modules: string): readonly string[] {
   ];
 }
 
-/** @returns the path relative to the root @throws UsageError */
+/**
+ * Returns a path of `--include` relative to the root.
+ * @throws UsageError if it is outside of the root or does not exist
+ */
 export function includedPath(root: string, folder: string, given: string): string {
   const path = resolve(folder, given);
   if (!isWithin(path, root))
@@ -120,11 +141,12 @@ export function includedPath(root: string, folder: string, given: string): strin
   return relative(root, path);
 }
 
-/** Nothing for a folder that cannot be read. */
+/** Returns the entries of a folder, or none if it cannot be read. */
 export function listFolder(folder: string): readonly Dirent[] {
   try {
     return readdirSync(folder, { withFileTypes: true });
   } catch {
+    // Callers also ask for folders that may not exist, and an unreadable folder has nothing that could be copied.
     return [];
   }
 }

@@ -21,11 +21,11 @@ const PREPARED = '"$_work/outside/prepared-environment"';
 /** A program that starts a command in a Python environment of its choice. */
 export interface Launcher {
   readonly name: string;
-  /** Where it runs on this machine. */
+  /** The folder in which the launcher runs on this machine. */
   readonly folder: string;
-  /** A shell command that prints the path of its virtual environment. Null: it has none. */
+  /** A shell command that prints the path of the launcher's virtual environment, or null if it has none. */
   readonly question: string | null;
-  /** It does not accept an environment in VIRTUAL_ENV. */
+  /** Set if the launcher does not accept an environment in VIRTUAL_ENV. */
   readonly createsItsOwn?: true;
 }
 
@@ -42,11 +42,12 @@ interface LauncherRequest {
 /** How the workers of a run get the environment of its launcher. */
 export type LaunchedEnvironment =
   | { readonly kind: 'none' }
-  /** `use` makes the line that precedes each step, from the quoted path of the worker's copy. */
+  /** The environment is on this machine. `use` makes the line before each step, from the quoted path of its copy. */
   | { readonly kind: 'here'; readonly path: string; readonly use: (copy: string) => string }
-  /** `note` follows the script of `--prepare`, and `use` precedes each later step. */
+  /** `--prepare` creates the environment. `note` follows its script, and `use` precedes each later step. */
   | { readonly kind: 'prepared'; readonly note: string; readonly use: string };
 
+/** Asks the launcher of the command for its virtual environment, and returns how workers get that. */
 export async function findLaunchedEnvironment(request: LauncherRequest): Promise<LaunchedEnvironment> {
   const { site, framework, workers, signal } = request;
   const [first, ...others] = framework.launchers ?? [];

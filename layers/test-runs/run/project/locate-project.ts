@@ -10,7 +10,7 @@ import { environmentOfProgram } from './python-environments.ts';
 export interface ProjectLocation {
   /** The real path of the folder that is copied. */
   readonly root: string;
-  /** Without absolute paths into `root` or into a virtual environment. */
+  /** The command, without absolute paths into `root` or into a virtual environment. */
   readonly command: readonly string[];
   /** The variables of the user's shell, with PATH as `command` needs it. */
   readonly env: NodeJS.ProcessEnv;
@@ -37,7 +37,11 @@ const WORKSPACES: Readonly<Record<string, string>> = {
   'settings.gradle.kts': '',
 };
 
-/** @param folder the real path of the command's folder @throws UsageError if the given root does not contain it */
+/**
+ * Finds the root of a project, and rewrites its command to work in any copy.
+ * @param folder the real path of the command's folder
+ * @throws UsageError if the given root does not contain that folder
+ */
 export async function locateProject(
   folder: string,
   env: NodeJS.ProcessEnv,
@@ -63,12 +67,15 @@ export async function locateProject(
   };
 }
 
-/** A shell looks for a bare name in PATH. */
+/** Returns a relative path that begins with a dot, because a shell would look for a bare name in PATH. */
 function explicit(path: string): string {
   return path.startsWith('../') ? path : `./${path}`;
 }
 
-/** The repository; without one the workspace, or the nearest project. A home folder has too much that is private. */
+/**
+ * Returns the folder that workers get: the repository, or else the workspace, or else the nearest project. The search
+ * stops below the home folder, which has too much that is private, and below the temporary folder.
+ */
 async function findRoot(folder: string, env: NodeJS.ProcessEnv): Promise<string> {
   const shared = [env['HOME'] || homedir(), tmpdir()].map((path) => realPathOf(path) ?? path);
   const candidates = foldersFrom(folder).filter((path) => !shared.some((one) => isWithin(one, path)));

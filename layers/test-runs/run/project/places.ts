@@ -9,26 +9,28 @@ export interface Place {
 
 const OF_SYSTEM = /^\/(?:usr|s?bin|lib\w*|etc|dev|opt|nix)\//;
 
-/** Also true for the folder itself. */
+/** Returns whether a path is the folder itself or below it. */
 export function isWithin(path: string, folder: string): boolean {
   return folder === '' || folder === '/' || path === folder || path.startsWith(`${folder}/`);
 }
 
-/** The folder and those above it, the nearest first. Relative paths end with ''. */
+/** Returns the folder and those above it, the nearest first. For a relative path, the last one is ''. */
 export function foldersFrom(folder: string): readonly string[] {
   const parent = dirname(folder).replace(/^\.$/, '');
   return parent === folder ? [folder] : [folder, ...foldersFrom(parent)];
 }
 
+/** Returns the real path, or null if it cannot be resolved. */
 export function realPathOf(path: string): string | null {
   try {
     return realpathSync(path);
   } catch {
+    // The path does not exist, or cannot be followed.
     return null;
   }
 }
 
-/** The path in the work folder for an absolute path of this machine. Null: workers have no copy of it. */
+/** Returns the path in the work folder for an absolute path of this machine, or null if workers have no copy of it. */
 export function copyOf(places: readonly Place[], path: string): string | null {
   const find = (one: string): string | null => {
     const [place] = places.filter(({ source }) => isWithin(one, source)).toSorted(longestFirst);
@@ -37,16 +39,19 @@ export function copyOf(places: readonly Place[], path: string): string | null {
   return find(path) ?? find(join(realPathOf(dirname(path)) ?? dirname(path), relative(dirname(path), path)));
 }
 
-/** Whether a path of this machine is neither copied nor a part of the system. */
+/**
+ * Returns whether workers lack a path that exists on this machine, as it is neither copied nor a part of the system.
+ */
 export function isMissing(places: readonly Place[], path: string): boolean {
   return isAbsolute(path) && !OF_SYSTEM.test(path) && copyOf(places, path) === null && realPathOf(path) !== null;
 }
 
+/** Orders folders so that each comes before the folders that contain it. */
 export function longestFirst(a: Place, b: Place): number {
   return b.source.length - a.source.length;
 }
 
-/** The target that the copy of a link needs: relative if it leads to a copied file, and otherwise absolute. */
+/** Returns the target that the copy of a link needs: relative if it leads to a copied file, and otherwise absolute. */
 export function targetInCopy(places: readonly Place[], link: Place, target: string): string {
   const original = resolve(dirname(link.source), target);
   const copy = copyOf(places, original);

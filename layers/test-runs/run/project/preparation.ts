@@ -6,7 +6,7 @@ import type { ProjectFiles } from './project-files.ts';
 /** Decides what the result of `--prepare` depends on. Whatever is not known here may read any source file. */
 
 type Project = Pick<ProjectFiles, 'root' | 'cwd' | 'sources'>;
-/** The further files that a command reads. Null: it may read any. */
+/** The further files that a command reads, or null if it may read any. */
 type Inputs = readonly string[] | null;
 
 /** Lock files, the files that list dependencies where there are none, and the settings of installers. */
@@ -29,13 +29,13 @@ const PROJECT_INSTALL =
   /^(?:uv sync|poetry install)(?: --(?:frozen|locked|all-extras|all-groups|dev|no-root|no-interaction|(?:extra|group|with)[= ][\w,-]+))*$/;
 const PLAIN_BACKEND =
   /build-backend\s*=\s*["'](?:setuptools\.build_meta|hatchling\.build|flit_core\.buildapi|poetry\.core\.masonry\.api|uv_build)["']/;
-/** With these, even an editable installation compiles, generates or copies something. */
+/** Matches the settings with which even an editable installation compiles, generates or copies something. */
 const BUILDS =
   /^\s*(?:dynamic|build|script|ext-modules|cmdclass)\s*=|hooks|force-include|shared-|data-files|external-data|ext-modules|cmdclass|setuptools[-_](?:scm|rust)|poetry\.build|file:|\b(?:path|workspace)\s*=/m;
 
 /**
- * The files whose contents decide the result of a script that only installs dependencies, relative to the root.
- * Null: it may copy or compile sources, so its result must not be used again.
+ * Returns the files whose contents decide the result of a script that only installs dependencies, relative to the root.
+ * Returns null if the script may copy or compile sources, so that its result must not be used again.
  */
 export function inputsOfPreparation(script: string, project: Project): Inputs {
   const inputs = script.split(/&&|\n/).map((command) => inputsOfCommand(command.trim(), project));
@@ -44,7 +44,10 @@ export function inputsOfPreparation(script: string, project: Project): Inputs {
   return together([named(project, LOCK_FILE), ...inputs]);
 }
 
-/** Separates the leading commands that only install dependencies from the rest. Null: the script has not both. */
+/**
+ * Separates the leading commands that only install dependencies from the rest of a script. Returns null unless the
+ * script has both, and they can safely run apart.
+ */
 export function dividePreparation(
   script: string,
   project: Project,
@@ -86,7 +89,11 @@ function buildsPackages(project: Project, args: readonly string[]): boolean {
   return texts.some((text) => COPIED_PACKAGE.test(text)) || (hasScripts && !args.includes('--ignore-scripts'));
 }
 
-/** @param from the folder of the file that has these arguments @param seen the files that include it */
+/**
+ * Returns the files that `pip install` reads with these arguments.
+ * @param from the folder of the file that has these arguments
+ * @param seen the files that include that file
+ */
 function pipInputs(args: readonly string[], from: string, project: Project, seen: readonly string[]): Inputs {
   const inputs: Inputs[] = [];
   for (const rest = [...args]; rest.length > 0;) {

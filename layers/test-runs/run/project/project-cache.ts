@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { trimUserCache, userCache } from '../../../../node/client/user-cache.ts';
 
-/** A run may still need what was used more recently. */
+/** How long an entry is kept after its last use, because a run may still need it. */
 export const UNUSED_MS = 60 * 60 * 1000;
 
 /** Removes the entries that have expired, and the oldest ones beyond `testCachedProjects`. */
@@ -33,9 +33,13 @@ export class DependencyStore {
     this.#folder = folder;
   }
 
-  /** It stays in the user's cache for later runs if the workers' folder, `temporary`, is on the same file system. */
+  /**
+   * Opens the store of a project. It stays in the user's cache for later runs if the workers' folder, `temporary`, is
+   * on the same file system.
+   */
   static async open(root: string, env: NodeJS.ProcessEnv, temporary: string): Promise<DependencyStore> {
     const own = join(userCache(env, 'test-dependencies'), hash('sha256', root).slice(0, 32));
+    // Without a usable cache, the store lasts for this run only.
     const cached = await openCacheEntry(own).catch(() => null);
     const canLink = cached !== null && (await stat(cached)).dev === (await stat(temporary)).dev;
     const folder = canLink ? cached : join(temporary, 'dependencies');
@@ -43,12 +47,15 @@ export class DependencyStore {
     return new DependencyStore(folder);
   }
 
-  /** @param copy must keep the size @returns the path of the copy */
+  /**
+   * Adds a read-only copy of a file unless the store has one, and returns its path.
+   * @param copy writes the copy, which must keep the size
+   */
   add(source: string, { dev, ino, size, mode, mtimeMs, ctimeMs }: Stats, copy = clone): string {
     const name = `${dev}-${ino}-${size}-${ctimeMs}`;
     const path = `${this.#folder}/${name}`;
     this.#used.add(name);
-    // Root can write to a read-only file.
+    // An existing copy is checked, because root can write to a read-only file.
     const found = lstatSync(path, { throwIfNoEntry: false });
     if (found?.size === size && Math.abs(found.mtimeMs - mtimeMs) < 1 && (found.mode & 0o777) === (mode & 0o555))
       return path;
@@ -58,9 +65,14 @@ export class DependencyStore {
     return path;
   }
 
-  /** Removes the copies that no run uses. Linking changes the ctime, and a starting run may need one without links. */
+  /**
+   * Removes the copies that no run uses. A copy without links stays for a while, because a starting run may need it.
+   * Its ctime, which linking changes, shows when it was last used.
+   */
   async trim(): Promise<void> {
+    // Another run may have removed the folder, which leaves nothing to trim.
     for (const name of await readdir(this.#folder).catch(() => [])) {
+      // Another run may remove a copy at the same time.
       const stats = this.#used.has(name) ? null : await stat(join(this.#folder, name)).catch(() => null);
       if (stats?.nlink === 1 && Date.now() - stats.ctimeMs > UNUSED_MS)
         await rm(join(this.#folder, name), { force: true });
@@ -68,7 +80,7 @@ export class DependencyStore {
   }
 }
 
-/** Compilers compare the times of files. */
+/** Copies a file with its mode and its modification time, because compilers compare the times of files. */
 export function copyWithTime(
   source: string,
   target: string,

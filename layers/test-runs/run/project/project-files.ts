@@ -34,7 +34,7 @@ import {
 
 /** The copy of `root` in the work folder of a worker. */
 export const PROJECT = 'project';
-/** The folder next to it for `ProjectFiles.outside`. */
+/** The folder beside `PROJECT` that holds `ProjectFiles.outside`. */
 export const OUTSIDE = 'outside';
 
 /** What the workers of a run get from the user's machine. */
@@ -43,7 +43,7 @@ export interface ProjectFiles {
   readonly root: string;
   /** The folder of the command, relative to `root`: '' or `a/b`. */
   readonly cwd: string;
-  /** Relative to `root`. Each worker gets writable copies. Parent folders need not be listed. */
+  /** The files of which each worker gets writable copies, relative to `root`. Parent folders need not be listed. */
   readonly sources: readonly ScannedEntry[];
   /** The paths of the sources that git ignores. */
   readonly ignored: ReadonlySet<string>;
@@ -59,12 +59,13 @@ export interface ProjectFiles {
   readonly exports: string;
   /** Shell commands that follow `--prepare` on a cluster, and leave what `exports` needs. */
   readonly afterPreparing: string;
-  /** Further variables for the steps of workers on a cluster. Others can read specs, so these are in none. */
+  /** Further variables for the steps of workers on a cluster. They are kept out of job specs, which others can read. */
   readonly unlisted: { readonly names: readonly string[]; readonly exports: string };
+  /** What must change in each copy of the dependencies. */
   readonly corrections: Corrections;
-  /** Ignored files and folders, and caches in `dependencies`. */
+  /** What workers do not get: some ignored files and folders, and caches in `dependencies`. */
   readonly omitted: readonly Omitted[];
-  /** Whether the tests would see the variables of the user's shell if they ran there. Those on a device would not. */
+  /** Whether the tests would see the variables of the user's shell if they ran there. Tests on a device would not. */
   readonly usesShell: boolean;
 }
 
@@ -80,14 +81,17 @@ export interface ProjectRequest extends ProjectLocation {
   /** The folder of the reports, which is not copied. */
   readonly results?: string;
   readonly workers: WorkerSettings;
-  /** Those of the job in which the run was started. Absent: it is in no job. */
+  /** The secrets of the job in which the run was started. Absent outside of a job. */
   readonly jobSecrets?: RunSecrets | undefined;
   readonly signal: AbortSignal;
 }
 
 const CREATES_ENVIRONMENT = /(?:-m\s*venv|\bvirtualenv|\buv (?:venv|sync))\b/;
 
-/** @throws UsageError for a path of `--include` that cannot be copied */
+/**
+ * Returns the files and variables that workers get.
+ * @throws UsageError for a path of `--include` that cannot be copied
+ */
 export async function findProjectFiles(request: ProjectRequest): Promise<ProjectFiles> {
   const { root, folder, site, workers } = request;
   const [tracked, launched] = await Promise.all([folderRepository(root).entries(), findLaunchedEnvironment(request)]);
@@ -136,7 +140,10 @@ export async function findProjectFiles(request: ProjectRequest): Promise<Project
   return { root, cwd, ...contents, dependencies, outside, env, ...scripts, unlisted, corrections, usesShell: true };
 }
 
-/** Only what the framework and `--include` name, for tests that run on a device and see neither sources nor variables. */
+/**
+ * Returns only the files that the framework and `--include` name, for tests that run on a device and see neither
+ * sources nor variables.
+ */
 export function findNamedFiles(request: ProjectRequest): ProjectFiles {
   const { folder, framework, workers } = request;
   const paths = [...(framework.installed ?? []), ...(workers.include ?? [])].map((path) => resolve(folder, path));
@@ -161,7 +168,7 @@ export function findNamedFiles(request: ProjectRequest): ProjectFiles {
   };
 }
 
-/** Workers get all ignored files, except what they build themselves, what is too large, and likely secrets. */
+/** Chooses the ignored files that workers get: all except what they build, what is too large, and likely secrets. */
 function chooseIgnored(
   request: ProjectRequest,
   paths: readonly string[],
@@ -204,6 +211,7 @@ function chooseIgnored(
   return { entries, omitted };
 }
 
+/** Separates the variables that may appear in a job spec from those that are secret or come from the enclosing job. */
 function divideVariables(
   { env: shell, site, jobSecrets, workers }: ProjectRequest,
   chosen: ProjectFiles['env'],
@@ -221,7 +229,7 @@ function divideVariables(
   return { env: Object.fromEntries(open), unlisted: { names: Object.keys(unlisted), exports } };
 }
 
-/** By the paths under which the shell knows them. */
+/** Returns the virtual environments that workers get, by the paths under which the shell knows them. */
 function environmentsToCopy(request: ProjectRequest, launched: LaunchedEnvironment): readonly string[] {
   const { root, command, site, framework, workers } = request;
   const found = environmentsInUse(request, command, { ...request.env, ...workers.env });
@@ -233,7 +241,7 @@ function environmentsToCopy(request: ProjectRequest, launched: LaunchedEnvironme
   return inUse.filter((path) => isWithin(real(path), root) || importsProject(path));
 }
 
-/** The dependencies that the command uses, and the other paths of `--include`, relative to the root. */
+/** Returns the dependencies that the command uses, and the other paths of `--include`, relative to the root. */
 function namedPaths(
   { root, folder, site, framework, workers }: ProjectRequest,
   ignored: readonly string[],
@@ -285,7 +293,10 @@ async function exportsFor(
   return lines.join('\n');
 }
 
-/** Installers write paths as the shell has them, which may lead through links. */
+/**
+ * Adds the paths under which the shell knows the copied folders. They may lead through links, and installers write them
+ * into files as they are.
+ */
 function withOtherNames(
   request: ProjectRequest,
   places: readonly Place[],

@@ -4,8 +4,9 @@ import { runTool } from '../../../../node/platform/run-tool.ts';
 import { foldersFrom, isWithin } from './places.ts';
 
 export const PYTHON = /^(?:python|pypy)[\d.]*$/;
+/** How long a program on this machine may take to answer a question about its version or its paths. */
 export const ASK_TIMEOUT_MS = 10_000;
-/** Prints the folders from which Python imports, with those of setuptools' editable installations. */
+/** A script that prints the folders from which Python imports, with those of setuptools' editable installations. */
 const IMPORT_PATHS = `import os, sys
 finders = [module for name, module in sys.modules.items() if name.startswith('__editable__')]
 mapped = [os.path.dirname(path) for one in finders for name, path in getattr(one, 'MAPPING', {}).items()
@@ -16,13 +17,16 @@ export function isEnvironment(folder: string): boolean {
   return existsSync(join(folder, 'pyvenv.cfg'));
 }
 
-/** The virtual environment that contains a program, given by its absolute path. */
+/** Returns the virtual environment that contains a program, given by its absolute path, or null if none does. */
 export function environmentOfProgram(program: string): string | null {
   const bin = dirname(program);
   return basename(bin) === 'bin' && isEnvironment(dirname(bin)) ? dirname(bin) : null;
 }
 
-/** The virtual environments that are activated or that the command names, by the paths under which it knows them. */
+/**
+ * Returns the virtual environments that are activated or that the command names, by the paths under which it knows
+ * them.
+ */
 export function environmentsInUse(
   { root, folder }: { readonly root: string; readonly folder: string },
   command: readonly string[],
@@ -36,7 +40,7 @@ export function environmentsInUse(
   return [...new Set(programs.flatMap((program) => environmentOfProgram(program) ?? []))];
 }
 
-/** The files of a virtual environment that contain absolute paths, relative to it. */
+/** Returns the files of a virtual environment that contain absolute paths, relative to it. */
 export function filesWithPaths(environment: string): readonly string[] {
   const packages = ['*.pth', '*.egg-link', '__editable__*.py', '*.dist-info/direct_url.json'];
   return globSync(['pyvenv.cfg', 'bin/*', ...packages.map((name) => `lib/*/site-packages/${name}`)], {
@@ -44,11 +48,12 @@ export function filesWithPaths(environment: string): readonly string[] {
   });
 }
 
+/** Returns the Python interpreter that a command names, or `python3` if it names none. */
 export function pythonOf(command: readonly string[]): string {
   return command.find((word) => PYTHON.test(basename(word))) ?? 'python3';
 }
 
-/** Where the Python of a command finds modules, apart from PYTHONPATH. Nothing if it cannot be started. */
+/** Returns where the Python of a command finds modules, apart from PYTHONPATH, or nothing if it cannot be started. */
 export async function importPathsOf(
   command: readonly string[],
   cwd: string,

@@ -7,20 +7,22 @@ import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
 /** The file with the path of the work folder in which the project was prepared. */
 export const ORIGIN = 'origin';
 
-/** The file with `timesScript`. */
+/** The file that holds the result of `timesScript`. */
 export const TIMES = `${OUTSIDE}/times`;
+/** A shell command that restores the times of the sources, if the work folder has the script for that. */
 export const RESTORE_TIMES = `[ ! -f ${TIMES} ] || sh ${TIMES} || exit`;
-/** The time of all inputs of a job. */
+/** The modification time that all input files of a job have. */
 export const INPUT_TIME = Date.UTC(2000, 0, 1);
 const PREPARED_AGE_MS = 100 * 365 * 24 * 60 * 60 * 1000;
 const PATHS_PER_COMMAND = 500;
 
-/** The files into which installers write the path of their folder. */
+/** An expression for `find` that selects the files into which installers write the path of their folder. */
 const INSTALLED = `\\( -path '*/bin/*' -o -path '*/.bin/*' -o -name '*.pth' -o -name '*.egg-link' -o -name '__editable__*.py' -o -name direct_url.json -o -name pyvenv.cfg \\)`;
 
 /**
- * Paths are first replaced by a mark, since one may begin with another. Without its interpreter, an environment would
- * silently give way to the next Python on PATH.
+ * The shell functions of the relocation script. `_rule` replaces a path by a mark first, since one path may begin with
+ * another. `_interpreter` repairs a virtual environment whose interpreter is missing, because the next Python on PATH
+ * would silently be used instead.
  */
 const FUNCTIONS = `_mark=$(printf '\\001')
 _literal() { printf '%s\\n' "$1" | sed 's/[][\\\\.*^$|&]/\\\\&/g'; }
@@ -50,9 +52,9 @@ const FROM_ORIGIN = `if [ -f ${ORIGIN} ] && read -r _old <${ORIGIN} && [ "$_old"
 fi`;
 
 /**
- * A shell script that corrects whatever still names another folder in a worker's copy. It runs in the work folder after
- * each copy or reset, and sets `$_work` to its real path. It replaces files, and never writes into them. If it fails,
- * it prints the reason and exits.
+ * Returns a shell script that corrects whatever still names another folder in a worker's copy. The script runs in the
+ * work folder after each copy or reset, and sets `$_work` to its real path. It replaces files, and never writes into
+ * them. If it fails, it prints the reason and exits.
  */
 export function relocationOf({ corrections }: Pick<ProjectFiles, 'corrections'>): string {
   const { places, files, environments } = corrections;
@@ -68,7 +70,10 @@ export function relocationOf({ corrections }: Pick<ProjectFiles, 'corrections'>)
   ].join('\n');
 }
 
-/** `_touch SECONDS DATE PATH...` sets a time. Without Perl, each call costs a process. */
+/**
+ * Shell code that runs `_all`, in which `_touch SECONDS DATE PATH...` sets times. Without Perl, each call costs a
+ * process.
+ */
 const SET_TIMES = `if command -v perl >/dev/null; then
   _touch() { _seconds=$1; shift 2; printf "$_seconds %s\\\\0" "$@"; }
   _all | LC_ALL=C perl -0ne 'chomp; my ($t, $f) = split / /, $_, 2; utime $t, $t, $f or !-e $f or die "$f: $!"'
@@ -78,8 +83,8 @@ else
 fi`;
 
 /**
- * A script that restores the exact order of the times of the sources. With equal times, make would test a program that
- * was built before the last edit. `--prepare` may change any source, so ignored files are then the oldest.
+ * Returns a script that restores the exact order of the times of the sources. With equal times, make would test a
+ * program that was built before the last edit. `--prepare` may change any source, so ignored files are then the oldest.
  */
 export function timesScript(
   { sources, ignored }: Pick<ProjectFiles, 'sources' | 'ignored'>,

@@ -39,6 +39,7 @@ export class RunSecrets {
     return new SecretMask(this.#texts);
   }
 
+  /** Returns whether the text contains one of the secrets. */
   areIn(text: string): boolean {
     return this.mask(text) !== text.toWellFormed() && this.#values.size > 0;
   }

@@ -18,7 +18,7 @@ const TOOLS = [
 
 /** Compares the interpreter or compiler, and the time zone, of other machines with those of the user's shell. */
 export class ToolVersions {
-  /** For `sh -c` on a machine. */
+  /** The script for `sh -c` that prints the time zone and the version on a machine. */
   readonly script: string;
   readonly #tool: (typeof TOOLS)[number] | undefined;
   readonly #request: VersionRequest;
@@ -29,7 +29,7 @@ export class ToolVersions {
     const isOfPackage = /^(?:p?npm|yarn)$/.test(command[0] ?? '');
     const tool = TOOLS.find(({ language }) => uses(framework, language) || (isOfPackage && language === 'node'));
     const isPython = tool?.program === 'python';
-    // A virtual environment that is copied insists on its version.
+    // The version of a copied virtual environment is not compared, because the copy only runs with that version.
     this.#tool = isPython && files.corrections.environments.length > 0 ? undefined : tool;
     const program = quote(isPython ? pythonOf(command) : (tool?.program ?? ''));
     this.script = `date +%z${this.#tool ? `; command -v ${program} && ${program} ${this.#tool.args} 2>&1` : ''}`;
@@ -39,12 +39,16 @@ export class ToolVersions {
     this.#here = runTool(['/bin/sh', '-c', this.script], options).then(({ stdout }) => stdout.toString());
   }
 
-  /** @param output what `script` has printed on the machine */
+  /**
+   * Returns a notice for each difference from the user's shell.
+   * @param output what `script` has printed on the other machine
+   */
   async differences(output: string): Promise<readonly string[]> {
     const here = await this.#here;
     const [ownZone, path = ''] = here.split('\n');
     const [zone] = output.split('\n');
-    const [own, other] = [here, output].map((text) => this.#tool?.version.exec(text)?.[1]);
+    const own = this.#tool?.version.exec(here)?.[1];
+    const other = this.#tool?.version.exec(output)?.[1];
     const isCopied = copyOf(this.#request.files.corrections.places, path) !== null;
     const notices: string[] = [];
     if (own !== undefined && other !== undefined && own !== other && !isCopied)

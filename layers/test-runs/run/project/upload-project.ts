@@ -21,7 +21,7 @@ const PYC = { flags: 4, time: 8, size: 12, end: 16 };
 
 type Entries = readonly ScannedEntry[];
 
-/** Uploads what the cluster lacks of a work folder. @returns the digest of its root */
+/** Uploads what the cluster lacks of a work folder, and returns the digest of its root. */
 export async function uploadProject(client: QuorateClient, request: WorkFolderRequest): Promise<string> {
   const { files, env, signal, onEvent } = request;
   const cache = await DigestCache.open({ env, use: 'test', folder: files.root, now: Date.now() });
@@ -48,8 +48,10 @@ export async function uploadProject(client: QuorateClient, request: WorkFolderRe
 }
 
 /**
- * Copies of the valid bytecode of installed packages, with the time that their sources have in a job. A job before the
- * workers could change a source, which would then get that time again. Bytecode from pytest names the user's folder.
+ * Returns copies of the valid bytecode of installed packages, with the time that their sources have in a job.
+ *
+ * There are none with `--prepare`, whose job could change a source that would then get the same time again. Bytecode
+ * from pytest is left out, because it names the user's folder.
  */
 export async function listBytecode(request: WorkFolderRequest, listed: Entries, scratch: string): Promise<Entries> {
   const { files, env, workers } = request;

@@ -4,10 +4,13 @@ import { isWithin } from './places.ts';
 import type { RunSecrets } from './run-secrets.ts';
 
 type Variables = Readonly<Record<string, string>>;
-/** The path in the work folder for an absolute path of this machine. Null: workers have no copy of it. */
+/** Returns the path in the work folder for an absolute path of this machine, or null if workers have no copy of it. */
 export type FindCopy = (path: string) => string | null;
 
-/** They change which tests run, or how. Without CI, for example, frameworks accept `.only` and write missing snapshots. */
+/**
+ * Matches the variables that change which tests run, or how. Without CI, for example, frameworks accept `.only` and
+ * write missing snapshots.
+ */
 const SETTINGS = new RegExp(
   `^(?:${[
     'CI|TZ|LANG|LANGUAGE|LC_(?:ALL|COLLATE|CTYPE|MESSAGES|MONETARY|NUMERIC|TIME)',
@@ -20,31 +23,35 @@ const SETTINGS = new RegExp(
   ].join('|')})$`,
 );
 const CERTIFICATES = /^(?:SSL_CERT_(?:FILE|DIR)|(?:REQUESTS|CURL)_CA_BUNDLE|NODE_EXTRA_CA_CERTS|PIP_CERT)$/;
+/** Matches a name or value that looks like a credential. */
 export const CREDENTIAL = /token|secret|passw|credential|(?:api|access|private)[-_]?key|auth\w*[= ]|:\/\/[^/\s]*@/i;
-/** They describe the session or the machine, not the project. */
+/** Matches the variables that describe the session or the machine, not the project. */
 const OF_SESSION =
   /^(?:_|(?:OLD)?PWD|HOME|USER|LOGNAME|SHELL|SHLVL|HOSTNAME|TERM|COLORTERM|(?:NO|FORCE)_COLOR|COLUMNS|LINES|EDITOR|PAGER|TE?MP(?:DIR)?|XDG_\w+|QUORATE_\w+)$/;
-/** Every GitLab job has these, and they are valid only in that job. */
+/** Matches the variables that every GitLab job has, and that are valid only in that job. */
 const OF_CI_JOB = /^(?:CI_BUILDS_DIR|CI_REGISTRY_PASSWORD|GITLAB_ENV|RUNNER_TEMP_PROJECT_DIR)$/;
-/** CI puts these folders into the project. They hold no sources, and are too large to copy. */
+/**
+ * Matches the variables that name folders of tools. CI puts these folders into the project, but they hold no sources
+ * and are too large to copy.
+ */
 const OF_TOOLS = /CACHE|^(?:GOPATH|GOROOT|(?:CARGO|RUSTUP|JAVA|GRADLE_USER)_HOME)$/i;
-/** An absolute path at the start of a value, of an entry of a list, or of an option's value. */
+/** Matches an absolute path at the start of a value, of an entry of a list, or of an option's value. */
 const ABSOLUTE_PATH = /(?<=^|[\s=,:])\/[^\s,:'"]*/g;
 
-/** The variables of the user's shell that are sent to a cluster unasked. */
+/** Returns the variables of the user's shell that are sent to a cluster without being asked for. */
 export function chooseVariables(shell: NodeJS.ProcessEnv, findCopy: FindCopy): Variables {
   const isSafe = ([name, value]: readonly [string, string]): boolean =>
     SETTINGS.test(name) &&
     !CREDENTIAL.test(value.replaceAll(ABSOLUTE_PATH, '')) &&
     !/:\/\/[^/\s]*@/.test(value) &&
-    // Editors load their debuggers in this way, and Node.js does not start without the file.
+    // Editors load their debuggers through NODE_OPTIONS, and Node.js does not start without the file.
     (name !== 'NODE_OPTIONS' || (value.match(ABSOLUTE_PATH) ?? []).every((path) => findCopy(path) !== null));
   return Object.fromEntries(entriesOf(shell).filter(isSafe));
 }
 
 /**
- * The variables that a job passes on to its workers: all but its secrets, what looks like one, and what names its own
- * folders outside of the project.
+ * Returns the variables that a job passes on to its workers: all but its secrets, what looks like one, and what names
+ * its own folders outside of the project.
  */
 export function variablesOfJob(
   shell: NodeJS.ProcessEnv,
@@ -62,20 +69,22 @@ export function variablesOfJob(
   return Object.fromEntries(entriesOf(shell).filter((entry) => names.has(entry[0]) && isPassed(entry)));
 }
 
-/** Commands that set the variables, with the paths of the copies. */
+/** Returns shell commands that set all these variables, with the paths of the copies in place of the originals. */
 export function allExportsOf(variables: Variables, findCopy: FindCopy): readonly string[] {
   const plain = entriesOf(variables).map(([name, value]) => `export ${name}=${quote(value)}`);
   return [...plain, ...exportsOf(variables, findCopy)];
 }
 
-/** The names that the shell has and workers lack, without those that every session or CI job has. */
+/**
+ * Returns the variables that the shell has and workers lack, by name, without those that every session or CI job has.
+ */
 export function missingNames(shell: NodeJS.ProcessEnv, present: readonly string[]): readonly string[] {
   const names = entriesOf(shell).map(([name]) => name);
   const isUsual = (name: string): boolean => name === 'PATH' || OF_SESSION.test(name) || OF_CI_JOB.test(name);
   return names.filter((name) => !isUsual(name) && !present.includes(name));
 }
 
-/** Commands that set those variables again whose values name copied files. */
+/** Returns shell commands that point the variables whose values name copied files to the copies. */
 export function exportsOf(variables: NodeJS.ProcessEnv, findCopy: FindCopy): readonly string[] {
   return entriesOf(variables).flatMap(([name, value]) => {
     const word = OF_SESSION.test(name) || OF_TOOLS.test(name) ? null : inCopy(value, findCopy);
@@ -83,14 +92,17 @@ export function exportsOf(variables: NodeJS.ProcessEnv, findCopy: FindCopy): rea
   });
 }
 
-/** Commands that let tools trust the same certificates as in the user's shell, on workers that have these system files. */
+/**
+ * Returns shell commands that let tools trust the same certificates as in the user's shell, on workers that have these
+ * system files.
+ */
 export function certificateExports(shell: NodeJS.ProcessEnv): readonly string[] {
   return entriesOf(shell)
     .filter(([name, path]) => CERTIFICATES.test(name) && /^\/(?:etc|usr)\//.test(path))
     .map(([name, path]) => `[ -n "$${name}" ] || [ ! -r ${quote(path)} ] || export ${name}=${quote(path)}`);
 }
 
-/** The copies of the folders in a list such as PATH, as a word for the shell. Null: none of them is copied. */
+/** Returns the copies of the folders in a list such as PATH, as a word for the shell, or null if none is copied. */
 export function copiedFolders(folders: readonly string[], cwd: string, findCopy: FindCopy): string | null {
   const copies = new Set(folders.flatMap((path) => (path === '' ? [] : (findCopy(resolve(cwd, path)) ?? []))));
   return copies.size === 0 ? null : [...copies].map(inWorkFolder).join(delimiter);

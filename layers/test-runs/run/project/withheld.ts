@@ -15,8 +15,8 @@ const SET_BY_TOOLS = new RegExp(
 type WithheldRequest = Pick<ProjectRequest, 'site' | 'workers' | 'env'> & { readonly files: ProjectFiles };
 
 /**
- * One line that names the files and the variables that the user has and workers lack. Whether a test needs any of them
- * cannot be known, so the line never affects the result.
+ * Returns one line that names the files and the variables that the user has and workers lack. Whether a test needs any
+ * of them cannot be known, so the line never affects the result.
  * @param linksLeadingOut the links whose targets are outside of the project, relative to its root
  * @returns null if workers lack nothing
  */
@@ -32,7 +32,7 @@ export function describeWithheld(request: WithheldRequest, linksLeadingOut: read
   return parts.length === 0 ? null : `workers do not get ${parts.join(', or ')}`;
 }
 
-/** The names of the variables that the user's shell has and workers lack. */
+/** Returns the names of the variables that the user's shell has and workers lack. */
 export function withheldVariables({ site, env, workers, files }: WithheldRequest): readonly string[] {
   if (site === 'local' || !files.usesShell) return [];
   const passed = [...Object.keys(files.env), ...files.unlisted.names, ...(workers.secrets ?? [])];

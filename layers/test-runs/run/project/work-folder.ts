@@ -15,15 +15,16 @@ export interface WorkFolderRequest extends Pick<ProjectRequest, 'site' | 'worker
   readonly onEvent: TestRunListener;
 }
 
-/** The files of a virtual environment in which users keep passwords. */
+/** Matches the files of a virtual environment in which users keep passwords. */
 const PRIVATE = /^(?:pip\.conf|bin\/(?:pre|post)(?:de)?activate)$/;
 const SETS_SECRET = /(?:KEY|TOKEN|SECRET|PASSW)\w*[= ]|:\/\/[^/\s]*:[^/\s]*@/;
-/** Workers use the devices, programs and build tools of their own machines. */
+/** Matches devices, programs and build tools. Workers use those of their own machines. */
 const OF_MACHINE =
   /^\/(?:dev|nix|(?:usr\/(?:local\/)?)?s?bin|usr\/share\/(?:automake[^/]*|libtool|aclocal))\/|\/_bazel_|\/bin\/python[\d.]*$/;
 
 /**
- * The entries of a worker's folder, in which links lead to the copies of their targets. A notice names what it lacks.
+ * Returns the entries of a worker's folder, in which links lead to the copies of their targets. It emits a notice that
+ * names what the folder lacks.
  * @param scratch a folder for the files that the project does not have itself
  */
 export async function listWorkFolder(request: WorkFolderRequest, scratch: string): Promise<readonly ScannedEntry[]> {
@@ -77,7 +78,7 @@ export async function listWorkFolder(request: WorkFolderRequest, scratch: string
   return [...tops.map((path) => ({ kind: 'directory', path }) as const), ...entries];
 }
 
-/** Users also add their passwords to the script that activates an environment. */
+/** Returns whether a file of an environment may hold passwords. Users also add them to the script that activates it. */
 function isPrivate(entry: ScannedEntry): boolean {
   const isActivation = entry.kind === 'file' && /^bin\/activate(?:\.\w+)?$/.test(entry.path);
   return PRIVATE.test(entry.path) || (isActivation && SETS_SECRET.test(readFileSync(entry.source, 'latin1')));
@@ -88,7 +89,8 @@ async function listRepositories(
   temporary: string,
 ): Promise<readonly ScannedEntry[]> {
   const copies = await Array.fromAsync(files.repositories, async ({ path, isIncluded }) => {
-    const objects = site === 'local' ? 'borrowed' : isIncluded ? 'all' : 'limited';
+    const uploadedObjects = isIncluded ? 'all' : 'limited';
+    const objects = site === 'local' ? 'borrowed' : uploadedObjects;
     const folder = join(files.root, dirname(path));
     const scratch = await mkdtemp(join(temporary, 'git-'));
     const entries = await copyHistory({ folder, objects, scratch, env, signal }).catch((error: unknown) => {

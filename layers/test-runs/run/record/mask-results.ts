@@ -11,13 +11,13 @@ const PIECE_BYTES = 64 * 1024;
 type Secrets = Pick<RunSecrets, 'mask' | 'areIn'>;
 
 export interface MaskedXml {
-  /** Null: the file is intact and contains no secret. */
+  /** The masked file, or null if the original is intact and contains no secret. */
   readonly bytes: Buffer<ArrayBuffer> | null;
-  /** Why the rest of the file is left out. */
+  /** Why the rest of the file is left out, or null if it is complete. */
   readonly damage: string | null;
 }
 
-/** Masks what does not come from the output of batches, which is masked as it arrives. */
+/** Masks the command, the names of cases and the notices. The output of batches was masked when it arrived. */
 export function maskReport(report: RunReport, secrets: Secrets): RunReport {
   const mask = (text: string): string => secrets.mask(text);
   return {
@@ -28,7 +28,7 @@ export function maskReport(report: RunReport, secrets: Secrets): RunReport {
   };
 }
 
-/** The id of a test may contain its parameters. */
+/** Masks the names of a case, because the id of a test may contain its parameters. */
 export function maskNames(one: CaseReport, secrets: Secrets): CaseReport {
   const { test, suite, name, file, selector } = one;
   if (!secrets.areIn([test, suite, name, file, ...(selector ?? [])].join(' '))) return one;
@@ -62,12 +62,15 @@ export async function maskXml(content: AsyncIterable<Uint8Array>, texts: MaskedT
   return { bytes: damage !== null || raw.hasMasked || decoded.hasMasked ? writer.bytes() : null, damage };
 }
 
-/** Masks one text after the other. Results are in Latin-1, because a piece can end inside a character. */
+/**
+ * Masks one text after the other, and notes whether it has changed any. The results are in Latin-1, because a piece can
+ * end inside a character.
+ */
 class ObservedMask {
   hasMasked = false;
   readonly #texts: MaskedTexts;
   #mask: SecretMask;
-  /** What was pushed and is not released yet. */
+  /** The input that was pushed and is not released yet. */
   #held = '';
 
   constructor(texts: MaskedTexts) {
@@ -98,7 +101,7 @@ class ObservedMask {
 class MaskingWriter implements XmlReader {
   readonly #mask: ObservedMask;
   readonly #pieces: Buffer[] = [];
-  /** In Latin-1. */
+  /** The output that is not in `#pieces` yet, with one Latin-1 character for each byte. */
   #pending = XML_DECLARATION;
 
   constructor(mask: ObservedMask) {

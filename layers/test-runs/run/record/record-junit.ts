@@ -19,18 +19,22 @@ import { REPORT_FILES } from '../results/report-files.ts';
 import { maskXml } from './mask-results.ts';
 import { asNote, digestOf, fileEntry, ResultsBuilder } from './results-builder.ts';
 
+/** The JUnit reports of one attempt of a job, and how to record them. */
 export interface JUnitReports {
   readonly project: string;
   /** The id of the job. */
   readonly job: string;
-  /** Default: its last one. */
+  /** The attempt that wrote the reports. The default is the job's last one. */
   readonly attempt?: number | undefined;
-  /** That of the suite, such as the name of the job. */
+  /** The name of the suite, such as the name of the job. */
   readonly name: string;
   readonly branch?: string | undefined;
   /** Blobs of the cluster, as the list of the job's outputs has them. Their paths are unique. */
   readonly files: readonly { readonly path: string; readonly hash: string; readonly size: number }[];
-  /** The values to mask, besides identity tokens. If they are `unknown`, only counts are recorded. Absent: the job has neither. */
+  /**
+   * The values to mask, besides identity tokens. If they are `unknown`, only counts are recorded. Absent if the job has
+   * neither secrets nor identity tokens.
+   */
   readonly secrets?: readonly string[] | 'unknown' | undefined;
   /** Why files may be missing. */
   readonly problem?: string | undefined;
@@ -39,7 +43,7 @@ export interface JUnitReports {
 
 const FRAMEWORK = 'junit';
 const NOT_MASKABLE = 'the cases are not recorded: a secret of the job was changed or removed, so it cannot be masked';
-/** The thread serves other pipelines too. */
+/** The number of cases that are handled before other work has its turn, as the thread serves other pipelines too. */
 const CASES_PER_TURN = 1000;
 const BYTES_PER_TURN = 64 * 1024;
 
@@ -71,7 +75,10 @@ export async function recordJUnit(
   return await createRun(client, { ...origin, durationMs: durationOf(read.cases) }, read, call);
 }
 
-/** Whether another try with the same token would fail too. One that has expired is replaced by resuming its pipeline. */
+/**
+ * Returns whether the request was refused for good. An expired token does not count, because resuming the pipeline
+ * replaces it.
+ */
 export function isRejectedRequest(error: unknown): error is Rejection | ApiError {
   return error instanceof Rejection || (error instanceof ApiError && error.status !== 401 && !error.retryable);
 }
@@ -80,14 +87,14 @@ interface ReadReports {
   readonly cases: readonly JunitCase[];
   /** The files that the cluster has. */
   readonly entries: readonly TreeEntry[];
-  /** Those among them that were changed by masking, and are not uploaded yet. */
+  /** The contents of the files that were changed by masking, and are not uploaded yet. */
   readonly masked: readonly Buffer<ArrayBuffer>[];
-  /** False: they may contain secrets that could not be masked. */
+  /** Whether the cases and files may be recorded. False if they may contain secrets that could not be masked. */
   readonly mayShow: boolean;
   readonly problems: readonly string[];
 }
 
-/** If the cluster refuses the files it stores the cases, and if it refuses those the counts. */
+/** Creates the run. If the cluster refuses the files, it stores only the cases, and failing that only the counts. */
 async function createRun(
   client: QuorateClient,
   origin: TestRunRequest,
@@ -102,7 +109,9 @@ async function createRun(
     builder.add(view);
     counts[view.verdict] += 1;
   }
-  const result: TestRunResult = counts.failed > 0 ? 'failed' : problems.length > 0 ? 'incomplete' : 'passed';
+  let result: TestRunResult = 'passed';
+  if (counts.failed > 0) result = 'failed';
+  else if (problems.length > 0) result = 'incomplete';
   const create = (results: string | undefined, omitted: readonly string[]): Promise<TestRunView> => {
     const problem = asNote([...problems, ...omitted].join('; ')) || undefined;
     return client.testRuns.create({ ...origin, progress: { result, counts, openTests: 0, results, problem } }, call);
@@ -179,7 +188,7 @@ function durationOf(cases: readonly JunitCase[]): number {
   return Math.min(total, Number.MAX_SAFE_INTEGER);
 }
 
-/** The hashes of the JUnit reports that `quorate test` has recorded with these runs. */
+/** Returns the hashes of the JUnit reports that `quorate test` has recorded with these runs. */
 async function recordedReports(
   client: QuorateClient,
   runs: readonly TestRunView[],
@@ -204,7 +213,7 @@ function toCaseView({ earlier = [], ...last }: JunitCase): TestCaseView {
   return { suite, name, pool: '', file, verdict, attempts };
 }
 
-/** Reports are at the top of the files of a run. */
+/** Returns a name without folders for a report, because reports are at the top of the files of a run. */
 function flatName(path: string): string {
   return path
     .replaceAll('/', '_')

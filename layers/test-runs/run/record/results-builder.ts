@@ -12,7 +12,7 @@ import type { FolderTree } from '../../../../node/blobs/trees/index.ts';
 import { sendMissing } from '../../../../node/client/upload-folder.ts';
 import { clipOutput } from '../results/describe-case.ts';
 
-/** Reports and attachments. Those that are not in `files` must be in the cluster already. */
+/** The reports and attachments of a run. Entries that are not in `files` must be in the cluster already. */
 export type ResultFiles = Pick<FolderTree, 'entries' | 'files'>;
 
 interface Encoded {
@@ -23,7 +23,7 @@ interface Encoded {
 interface Chunk extends ChunkPlace {
   readonly lines: string[];
   size: number;
-  /** Null: it has changed since it was last encoded. */
+  /** The content as a blob, or null if the chunk has changed since it was last encoded. */
   encoded: Encoded | null;
 }
 
@@ -33,10 +33,10 @@ interface Placed {
   readonly line: number;
 }
 
-/** Smaller than the limit, because the last chunk is uploaded again whenever it grows. */
+/** The size at which a chunk is full. It is below the limit, as the last chunk is uploaded again whenever it grows. */
 const CHUNK_BYTES = 64 * 1024;
 const NAME_LENGTH = 4096;
-/** Of one attempt. */
+/** The number of attachments that are kept of one attempt. */
 const ATTACHMENTS = LIMITS.testRunCaseEntries - 1;
 
 /**
@@ -47,7 +47,10 @@ export class ResultsBuilder {
   readonly #chunks = new Map<Verdict, Chunk[]>();
   #placed = new Map<string, Placed>();
 
-  /** Replaces all cases. @param keyOf differs between cases, and changes with a case */
+  /**
+   * Replaces all cases.
+   * @param keyOf returns a key that differs between cases, and changes whenever its case does
+   */
   replace<Case>(cases: readonly Case[], keyOf: (one: Case) => string, toView: (one: Case) => TestCaseView): void {
     const gone = this.#placed;
     this.#placed = new Map();
@@ -62,13 +65,14 @@ export class ResultsBuilder {
     }
   }
 
-  /** Adds a case that never changes, instead of `replace`. */
+  /** Adds a case that never changes. A builder uses either this method or `replace`. */
   add(one: TestCaseView): void {
     this.#placed.set(String(this.#placed.size), this.#append(one));
   }
 
   /**
-   * @param final null while the run continues, which leaves out the index
+   * Uploads what the cluster lacks of the tree.
+   * @param final the files of a run that has ended; null while it continues, which also leaves out the index
    * @returns the root of the tree, as `sha256:…`
    */
   async upload(client: QuorateClient, final: ResultFiles | null, call: CallOptions = {}): Promise<string> {
@@ -106,7 +110,7 @@ export class ResultsBuilder {
   }
 }
 
-/** A text for the record of a run. */
+/** Returns a text in a form that fits into a field of a run's record. */
 export function asNote(text: string): string {
   return clipOutput(text.replaceAll('\0', ''), LIMITS.testRunTextLength).toWellFormed();
 }
@@ -115,7 +119,10 @@ export function fileEntry(path: string, digest: Digest): TreeEntry {
   return { kind: 'file', path, digest, executable: false, mode: null };
 }
 
-/** A case that exceeds a chunk first loses output, and then attempts. Failed ones are kept longest. */
+/**
+ * Returns a case as one line of JSON. A case that exceeds a chunk first loses output, and then attempts, of which the
+ * failed ones are kept longest.
+ */
 function lineOf(one: TestCaseView): string {
   const { suite, name, pool, file, attempts } = one;
   const names = { suite: clipName(suite), name: clipName(name), pool: clipName(pool), file: file && clipName(file) };

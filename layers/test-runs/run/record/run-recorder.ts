@@ -27,7 +27,7 @@ export interface RecorderDependencies {
 }
 
 export interface RecorderTimes {
-  /** Between two requests. Those that only ask whether the run was cancelled do not reach the log. */
+  /** The time between two requests. Requests that only ask whether the run was cancelled do not reach the Raft log. */
   readonly pollMs: number;
   /** The longest time between two updates. It leaves room for several failed ones within `testRunSilenceMs`. */
   readonly updateMs: number;
@@ -38,7 +38,7 @@ export interface RecorderTimes {
 export interface RunEnd {
   readonly result: TestRunResult;
   readonly problem?: string | undefined;
-  /** Absent: it ended without a report. */
+  /** The report and the folder of its files. Absent if the run ended without a report. */
   readonly written?: { readonly report: Pick<Report, 'cases' | 'batches'>; readonly folder: string };
 }
 
@@ -47,8 +47,8 @@ const TIMES: RecorderTimes = { pollMs: 2000, updateMs: LIMITS.testRunSilenceMs /
 const WAIT_OF_AGE = 0.1;
 const RETRY_MS = 500;
 /**
- * The reports of a framework may hold secrets in a form that cannot be masked, such as the archive in Playwright's page.
- * So may the files of devices.
+ * The files that are recorded in the cluster. The reports of a framework and the files of devices are left out, because
+ * they may hold secrets in a form that cannot be masked, such as the archive in Playwright's page.
  */
 const { allure: _allure, ofFramework: _ofFramework, ofDevices: _ofDevices, ...RECORDED_FILES } = REPORT_FILES;
 
@@ -61,7 +61,7 @@ export class RunRecorder {
   readonly #cancelled = new AbortController();
   readonly #stop = new AbortController();
   readonly #loop: Promise<void>;
-  /** `off`: the cluster does not record this run. */
+  /** The record: `new` until it is created, and `off` if the cluster does not record this run. */
   #run: TestRunView | 'new' | 'off' = 'new';
   #scheduler: Pick<Scheduler, 'decided' | 'open'> | null = null;
   #latest: Omit<TestRunUpdate, 'results'> = { counts: NO_PROGRESS.counts };
@@ -77,7 +77,7 @@ export class RunRecorder {
     this.#loop = this.#keepRecording();
   }
 
-  /** Aborts when someone has cancelled the run through the API. */
+  /** The signal that aborts when the run has been cancelled through the API. */
   get cancelled(): AbortSignal {
     return this.#cancelled.signal;
   }
@@ -87,32 +87,37 @@ export class RunRecorder {
     this.#hasChanged = true;
   }
 
-  /** Call it again when there may be new results. */
+  /** Notes that there may be new results, which the next update sends. */
   noteResults(scheduler = this.#scheduler): void {
     this.#scheduler = scheduler;
     this.#hasChanged = true;
   }
 
-  /** Asks at once. Workers that were cancelled with the run look like lost ones, or like crashed tests. */
+  /**
+   * Asks the cluster at once whether the run was cancelled. Without that, workers that were cancelled with the run
+   * would look like lost ones, or like crashed tests.
+   */
   async checkCancelled(): Promise<void> {
     if (typeof this.#run === 'string') return;
     await this.#dependencies.client.testRuns.get(this.#run.id).then(
-      (run) => this.#learn(run),
+      (run) => this.#noteIfCancelled(run),
+      // Without an answer, the run counts as not cancelled.
       () => undefined,
     );
   }
 
+  /** Stops the regular updates, and records the result with the reports. */
   async finish({ result, problem, written }: RunEnd): Promise<void> {
     this.#stop.abort();
     await this.#loop;
     const giveUpAt = performance.now() + this.#times.giveUpMs;
     const delayMs = (error: unknown): number | null =>
-      mayPass(error) && performance.now() < giveUpAt ? RETRY_MS : null;
+      isRetryable(error) && performance.now() < giveUpAt ? RETRY_MS : null;
     try {
       await retry(() => this.#create({}), { delayMs });
       if (this.#run === 'off') return;
-      if (written === undefined) this.#takeDecided();
-      else this.#take(written.report, 0);
+      if (written === undefined) this.#setDecidedCases();
+      else this.#setCases(written.report, 0);
       const files =
         written === undefined ? NO_FILES : await filesIn(written.folder).catch((error) => this.#omit(error));
       this.#latest = { ...this.#latest, result, problem: problem && asNote(this.#dependencies.secrets.mask(problem)) };
@@ -133,13 +138,13 @@ export class RunRecorder {
         const waitMs = this.#hasChanged ? Math.min((now - began) * WAIT_OF_AGE, updateMs) : updateMs;
         if (this.#run === 'new') await this.#create({ signal });
         else if (now - updatedAt >= waitMs) {
-          this.#takeDecided();
+          this.#setDecidedCases();
           await this.#update(null, { signal });
           updatedAt = now;
-        } else this.#learn(await this.#dependencies.client.testRuns.get(this.#run.id, { signal }));
+        } else this.#noteIfCancelled(await this.#dependencies.client.testRuns.get(this.#run.id, { signal }));
       } catch (error) {
         this.#hasChanged = true;
-        if (!signal.aborted && !mayPass(error)) this.#giveUp(error);
+        if (!signal.aborted && !isRetryable(error)) this.#giveUp(error);
       }
       await sleepOrAbort(pollMs, { signal });
     }
@@ -151,7 +156,7 @@ export class RunRecorder {
     const { job: _job, attempt: _attempt, ...unlinked } = this.#origin;
     try {
       this.#run = await client.testRuns.create(this.#origin, call).catch((error: unknown) => {
-        // The job may be of another project than the run.
+        // The job may belong to another project than the run, which is then recorded without it.
         if (!(error instanceof ApiError) || error.problem.field !== 'job') throw error;
         return client.testRuns.create(unlinked, call);
       });
@@ -163,12 +168,12 @@ export class RunRecorder {
     }
   }
 
-  #takeDecided(): void {
-    if (this.#scheduler !== null && this.#hasChanged) this.#take(this.#scheduler.decided(), this.#scheduler.open());
+  #setDecidedCases(): void {
+    if (this.#scheduler !== null && this.#hasChanged) this.#setCases(this.#scheduler.decided(), this.#scheduler.open());
     this.#hasChanged = false;
   }
 
-  #take({ cases, batches }: Pick<Report, 'cases' | 'batches'>, openTests: number): void {
+  #setCases({ cases, batches }: Pick<Report, 'cases' | 'batches'>, openTests: number): void {
     const { secrets } = this.#dependencies;
     const keyOf = ({ test, suite, name, pool, verdict, attempts }: CaseReport): string =>
       [test, suite, name, pool, verdict, attempts.length].join('\0');
@@ -176,7 +181,7 @@ export class RunRecorder {
     this.#latest = { ...this.#latest, counts: countVerdicts(cases), openTests };
   }
 
-  /** Without room for the files it stores the cases, and without room for those the counts. */
+  /** Sends an update. If the cluster refuses the files, it stores only the cases, and failing that only the counts. */
   async #update(final: ResultFiles | null, call: CallOptions): Promise<void> {
     const { client } = this.#dependencies;
     if (typeof this.#run === 'string') return;
@@ -184,7 +189,7 @@ export class RunRecorder {
     const send = async (results?: string): Promise<void> => {
       const problems = [this.#latest.problem, this.#refusal].filter(Boolean);
       const body = { ...this.#latest, results, problem: problems.length > 0 ? asNote(problems.join('; ')) : undefined };
-      this.#learn(await client.testRuns.update(id, (this.#sequence += 1), body, call));
+      this.#noteIfCancelled(await client.testRuns.update(id, (this.#sequence += 1), body, call));
     };
     const hasResults = final !== null || (this.#scheduler !== null && this.#refusal === null);
     for (const files of hasResults ? new Set([final, final && NO_FILES]) : []) {
@@ -192,7 +197,7 @@ export class RunRecorder {
         if (files === final) this.#refusal = null;
         return await send(await this.#builder.upload(client, files, call));
       } catch (error) {
-        if (mayPass(error) || call.signal?.aborted) throw error;
+        if (isRetryable(error) || call.signal?.aborted) throw error;
         if (error instanceof ApiError && error.code === 'alreadyFinal') return await this.#expectFinished(id, error);
         this.#omit(error, files === null || files === NO_FILES ? 'cases' : 'reports');
       }
@@ -200,7 +205,7 @@ export class RunRecorder {
     await send();
   }
 
-  /** The answer to an earlier try of the last update may have been lost. */
+  /** Throws the error unless an earlier try of the last update has ended the run, and only its answer was lost. */
   async #expectFinished(id: string, error: ApiError): Promise<void> {
     const { state } = await this.#dependencies.client.testRuns.get(id);
     if (state === 'lost' || this.#latest.result === undefined) throw error;
@@ -213,7 +218,7 @@ export class RunRecorder {
     return NO_FILES;
   }
 
-  #learn({ cancelledBy }: TestRunView): void {
+  #noteIfCancelled({ cancelledBy }: TestRunView): void {
     if (cancelledBy === null || this.cancelled.aborted) return;
     this.#dependencies.onEvent({ kind: 'notice', text: `the test run was cancelled by ${cancelledBy}` });
     this.#cancelled.abort(new DOMException('the test run was cancelled', 'AbortError'));
@@ -227,13 +232,13 @@ export class RunRecorder {
 
 const NO_FILES: ResultFiles = { entries: [], files: new Map() };
 
-/** A blob that was lost with a node is uploaded again by the next try. */
-function mayPass(error: unknown): boolean {
+/** Returns whether another try may succeed. A blob that was lost with a node is uploaded again by the next try. */
+function isRetryable(error: unknown): boolean {
   const lacksBlob = error instanceof ApiError && error.code === 'notFound' && error.message.includes('the blob ');
   return lacksBlob || isTemporary(error);
 }
 
-/** The folder may be one of the user's, with other files. */
+/** Returns the files to record. The folder may be one of the user's, so only the known names are included. */
 function filesIn(folder: string): Promise<ResultFiles> {
   const own = new Set<string | undefined>(Object.values(RECORDED_FILES));
   return treeOf(scanFolder(folder, { skips: (path) => !own.has(path.split('/')[0]) }));

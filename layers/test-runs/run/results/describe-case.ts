@@ -13,16 +13,19 @@ const GAP = '\n[… output left out …]\n';
 
 const PATHS_NAMED = 10;
 
+/** Returns a name followed by its test pool, if it has one. */
 export function withPool(name: string, pool: string): string {
   return pool === '' ? name : `${name} [${pool}]`;
 }
 
-/** Unique in a run. */
+/** Returns the title of a case, which is unique in its run. */
 export function caseTitle(one: Pick<CaseReport, 'suite' | 'name' | 'pool'>): string {
   return withPool(qualifiedName(one), one.pool);
 }
 
-/** The attempt that stands for the case where a format has room for one: the first that agrees with the verdict. */
+/**
+ * Returns the attempt that stands for a case where a format has room for one: the first that agrees with the verdict.
+ */
 export function decidingAttempt({ verdict, attempts }: CaseReport): Attempt | undefined {
   const wanted = verdict === 'failed' || verdict === 'quarantined' ? 'failed' : 'passed';
   return attempts.find(({ status }) => status === wanted) ?? attempts[0];
@@ -37,7 +40,7 @@ export function failedAttempts({ attempts }: CaseReport): readonly Attempt[] {
 }
 
 /**
- * The attempts that decide its verdict. A case also runs again when another one of its file is
+ * Returns the attempts that decide the verdict of a case. A case also runs again when another one of its file is
  * retried, and these executions are not its retries.
  */
 export function ownAttempts({ verdict, attempts }: CaseReport): readonly Attempt[] {
@@ -51,7 +54,7 @@ export function ownAttempts({ verdict, attempts }: CaseReport): readonly Attempt
 }
 
 export interface MarkedCase extends CaseReport {
-  /** `repeat`: the execution was not a retry of this case. */
+  /** The attempts, with `repeat` set on those that were not retries of this case. */
   readonly attempts: readonly (Attempt & { readonly repeat?: true })[];
 }
 
@@ -63,12 +66,12 @@ export function withRepeatsMarked(one: CaseReport): MarkedCase {
   };
 }
 
-/** One line that says why it failed. Empty if it never did. */
+/** Returns one line that says why a case failed, or an empty text if it never did. */
 export function failureReason(one: CaseReport): string {
   return reasonIn(failedAttempts(one)[0]);
 }
 
-/** One line that says why a skipped case did not run. Empty if its framework gives no reason. */
+/** Returns one line that says why a skipped case did not run, or an empty text if its framework gives no reason. */
 export function skipReason({ attempts }: CaseReport): string {
   return reasonIn(attempts[0]);
 }
@@ -79,24 +82,29 @@ function reasonIn(attempt: Attempt | undefined): string {
   return line.length > REASON_LENGTH ? `${line.slice(0, REASON_LENGTH).toWellFormed()}…` : line;
 }
 
-/** The arguments that select the case in the framework's command, quoted for a shell. Null: nothing selects it. */
+/**
+ * Returns the arguments that select a case in the framework's command, quoted for a shell, or null if there are none.
+ */
 export function quotedSelector({ selector, test }: CaseReport): string | null {
   const words = selector ?? (test === null ? [] : [test]);
   return words.length === 0 ? null : quoteWords(words);
 }
 
-/** For a shell, on one line. */
+/** Quotes words for a shell, and joins them into one line. */
 export function quoteWords(words: readonly string[]): string {
   return words.map((word) => (UNPRINTABLE.test(word) ? escapedWord(word) : formatCommand([word]))).join(' ');
 }
 
-/** A terminal would drop or obey these characters, so they are written as bytes. */
+/** Quotes a word as `$'…'`, with unprintable characters as bytes, because a terminal would drop or obey them. */
 function escapedWord(word: string): string {
   const escape = (character: string): string => Buffer.from(character).toString('hex').replaceAll(/../g, '\\x$&');
   return `$'${Array.from(word, (one) => (UNPRINTABLE.test(one) || /['\\!]/.test(one) ? escape(one) : one)).join('')}'`;
 }
 
-/** Both are without the colours of a terminal. `details` includes the message, because GitLab shows only them. */
+/**
+ * Returns the message and the details of an attempt, without the colours of a terminal. `details` includes the message,
+ * because GitLab shows only the details.
+ */
 export function plainAttemptText(attempt: Pick<Attempt, 'message' | 'output'> | undefined): {
   readonly message: string;
   readonly details: string;
@@ -123,7 +131,7 @@ export function clipOutput(text: string, limit: number = LIMITS.testOutputLength
   return `${text.slice(0, head)}${GAP}${text.slice(-tail)}`.toWellFormed();
 }
 
-/** The first paths of a list, for a notice. */
+/** Returns the first few names of a list in sorted order, and the number of the others, as a part of a notice. */
 export function nameSome(paths: Iterable<string>): string {
   const all = [...new Set(paths)].toSorted();
   const more = all.length > PATHS_NAMED ? ` and ${all.length - PATHS_NAMED} more` : '';

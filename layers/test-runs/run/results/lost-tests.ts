@@ -13,7 +13,10 @@ export interface LostTests {
   readonly added: number;
 }
 
-/** @param ranBefore the cases that the previous run has not skipped */
+/**
+ * Compares a run with the previous one.
+ * @param ranBefore the cases that the previous run has not skipped
+ */
 export function findLostTests(ranBefore: readonly CaseName[], { cases, tests }: Report): LostTests {
   // A failed import or hook is reported as a case, which disappears when it is repaired. Its suite or file remains then.
   const remaining = new Set([
@@ -33,7 +36,7 @@ export function findLostTests(ranBefore: readonly CaseName[], { cases, tests }: 
   };
 }
 
-/** One notice for each kind of loss. */
+/** Returns one notice for the tests that are now skipped and one for those that are gone, if there are any. */
 export function describeLostTests({ skipped, gone }: LostTests, lastBranch: 'own' | 'other'): readonly string[] {
   const when = lastBranch === 'own' ? 'last time' : 'on another branch';
   const describe = (titles: readonly string[], state: string): readonly string[] => {

@@ -1,4 +1,4 @@
-/** XML 1.0 has no way to write most of these, not even as references. */
+/** Matches control characters and non-characters, most of which XML 1.0 cannot express, not even as references. */
 const UNWRITABLE = /[[\p{Cc}\p{Cs}\ufffe\uffff]--[\t\n\r]]/gv;
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
 
@@ -9,7 +9,7 @@ export interface Markup {
   readonly source: string;
 }
 
-/** `false` stands for nothing, so that content can depend on a condition. */
+/** The content of an element. `false` stands for nothing, so that content can depend on a condition. */
 export type Content = Markup | string | number | false | readonly Content[];
 
 type AttributeValues = Readonly<Record<string, string | number | undefined>>;
@@ -18,7 +18,7 @@ export function element(name: string, attributes: AttributeValues = {}, ...conte
   return { source: `${startTag(name, attributes).source}${sourceOf(content)}</${name}>` };
 }
 
-/** For the elements of HTML that have no end, and for those whose content is written in pieces. */
+/** Returns only a start tag, for the elements of HTML that have no end, and for those that are written in pieces. */
 export function startTag(name: string, attributes: AttributeValues): Markup {
   const written = Object.entries(attributes).map(([key, value]) =>
     value === undefined ? '' : ` ${key}="${escape(String(value), /[&<>"\t\n\r]/g)}"`,

@@ -13,12 +13,12 @@ const STREAMS = new Set(['system-out', 'system-err']);
 const SKIPPED_STATUSES = new Set(['notrun', 'disabled', 'skipped']);
 
 export interface JunitCase extends CaseResult {
-  /** Its other executions, if the framework has repeated it. All of them failed. */
+  /** The other executions of the case, if the framework has repeated it. All of them failed. */
   readonly earlier?: readonly CaseResult[];
 }
 
 export interface JunitFile {
-  /** Only those that failed have their output. */
+  /** The cases of the file. Only those that failed have their output. */
   readonly cases: readonly JunitCase[];
   /** Why cases may be missing. */
   readonly problem: string | null;
@@ -26,14 +26,14 @@ export interface JunitFile {
   readonly at?: number;
 }
 
-/** What may still be kept of a set of files. Reading uses it up. */
+/** How much may still be kept of a set of files. Reading them reduces these numbers. */
 export interface JunitRoom {
   cases: number;
   /** The characters of the output of suites, which is copied to each of their failed cases. */
   suiteOutput: number;
 }
 
-/** Reads JUnit XML of any size. Of a damaged file it returns the cases before the damage. */
+/** Reads JUnit XML of any size. If the file is damaged, it returns the cases before the damage. */
 export async function readJunit(
   file: string,
   content?: AsyncIterable<Uint8Array>,
@@ -52,9 +52,9 @@ export async function readJunit(
 interface Element {
   readonly name: string;
   readonly attributes: Attributes;
-  /** How many cases precede it. */
+  /** The number of cases that precede this element. */
   readonly casesBefore: number;
-  /** Without suites and cases. */
+  /** The child elements, except for suites and cases. */
   readonly children: Element[];
   text: string;
 }
@@ -95,7 +95,7 @@ class JunitReader implements XmlReader {
     this.cases.push(one);
   }
 
-  /** A failure that belongs to no case, as of a class that cannot be loaded, becomes a case of its own. */
+  /** Ends a suite. A failure outside of its cases, such as a class that cannot be loaded, becomes a case of its own. */
   #closeSuite(suite: Element): void {
     const [failure, ...others] = childrenOf(suite, FAILURES);
     const { name = '', file } = suite.attributes;
@@ -111,7 +111,7 @@ class JunitReader implements XmlReader {
     this.#addSuiteOutput(suite);
   }
 
-  /** Gradle and Ant record what was printed for the suite, and not for each case. */
+  /** Adds the output of a suite to its failed cases, because Gradle and Ant record it only for the suite. */
   #addSuiteOutput(suite: Element): void {
     const printed = outputOf(childrenOf(suite, STREAMS));
     if (printed === '') return;
@@ -165,13 +165,16 @@ function joinOutput(texts: readonly string[]): string {
   return clipOutput(texts.filter((text) => text !== '').join('\n'));
 }
 
-/** NaN for the zero of a clock, which stands for an unknown time, and for `01/02/2026`, which is ambiguous. */
+/**
+ * Parses a timestamp. Returns NaN for the zero of a clock, which stands for an unknown time, and for `01/02/2026`,
+ * which is ambiguous.
+ */
 function instantOf(timestamp = ''): number {
   const at = /^\d{4}-|[a-z]{3}/i.test(timestamp) ? Date.parse(timestamp) : NaN;
   return at >= EARLIEST_TIMESTAMP ? at : NaN;
 }
 
-/** Seconds in any locale: the last separator in `1,234.5`, `1.234,5` and `0,5` is the decimal one. */
+/** Converts seconds in any locale to milliseconds. The last separator in `1,234.5`, `1.234,5` and `0,5` is decimal. */
 function millisecondsOf(time = ''): number {
   const seconds = Number(time.replaceAll(/\s|[.,](?=\d*[.,])/g, '').replace(',', '.'));
   return Number.isFinite(seconds) && seconds > 0 ? Math.round(seconds * 1000) : 0;

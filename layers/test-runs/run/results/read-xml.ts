@@ -4,21 +4,25 @@ import { SAXParser } from 'sax';
 
 /** The parser passes text on in pieces, but holds a whole attribute or comment in memory. */
 const ATTRIBUTE_MAX_LENGTH = 8 * 1024 * 1024;
-/** Frameworks write references such as `&#0;`, and empty lines before the declaration. */
+/**
+ * Matches the errors that are ignored: frameworks write references such as `&#0;`, and empty lines before the
+ * declaration.
+ */
 const HARMLESS_ERROR = /^(?:Invalid character (?:entity|in entity name)|XML declaration not at the start)/;
 
 export type Attributes = Readonly<Record<string, string | undefined>>;
 
+/** Receives the parts of an XML document in their order. */
 export interface XmlReader {
   open(element: string, attributes: Attributes): void;
-  /** A long text comes in several pieces. */
+  /** Receives text. A long text comes in several pieces. */
   text?(piece: string): void;
   close?(element: string): void;
 }
 
 /**
  * Reads a file as a stream. Entities that the file declares are neither fetched nor expanded.
- * @param content replaces that of the file on the disk
+ * @param content is read instead of the file on the disk
  * @throws Error at the first damage, after the reader has received all that precedes it
  */
 export async function readXml(file: string, reader: XmlReader, content?: AsyncIterable<Uint8Array>): Promise<void> {
@@ -35,7 +39,9 @@ export async function readXml(file: string, reader: XmlReader, content?: AsyncIt
   if (!parser.closedRoot) throw new Error(parser.sawRoot ? 'it is truncated' : 'it is empty');
 }
 
-/** Invalid bytes become U+FFFD, because tests print anything. */
+/**
+ * Decodes a file in the encoding that its beginning shows. Invalid bytes become U+FFFD, because tests print anything.
+ */
 async function* decode(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void> {
   let decoder: TextDecoder | undefined;
   for await (const chunk of chunks) {
@@ -53,6 +59,7 @@ function decoderFor(beginning: Buffer): TextDecoder {
   try {
     return new TextDecoder(declared);
   } catch {
+    // The declared encoding is unknown, so the file is read as UTF-8.
     return new TextDecoder();
   }
 }

@@ -33,7 +33,7 @@ async function* joinIntoChunks(pieces: Iterable<string>): AsyncGenerator<Uint8Ar
   yield Buffer.from(chunk);
 }
 
-/** Tests choose the paths, and a report must not refer to a file outside of its folder. */
+/** Returns the attachments whose paths stay in the folder of the reports. This is checked because tests choose them. */
 export function safeAttachments(
   owner: { readonly attachments?: readonly Attachment[] } | undefined,
 ): readonly Attachment[] {

@@ -5,28 +5,28 @@ import type { CaseResult, Test, TestResult } from '../../../../src/testing/test.
 
 /** The results of a test run. */
 export interface RunReport extends Report {
-  /** The name under which its history is kept. */
+  /** The name under which the history of the run is kept. */
   readonly suite: string;
   readonly branch: string;
   readonly command: readonly string[];
   readonly framework: string;
-  /** RFC 3339. */
+  /** The start of the run, in RFC 3339 format. */
   readonly startedAt: string;
-  /** Includes uploading, preparing and listing. */
+  /** The duration of the run, including uploading, preparing and listing. */
   readonly totalMs: number;
   /** The shortest possible time for the measured durations, given the most workers that ran at once. */
   readonly lowerBoundMs: number;
   /** What the user should know about the run, such as differences from the command alone. */
   readonly notices?: readonly string[];
   readonly remarks?: readonly Remark[];
-  /** `incomplete`: tests could not run because of the cluster. */
+  /** How the run has ended. `incomplete` means that tests could not run because of the cluster. */
   readonly result: Conclusion | 'interrupted';
 }
 
 /** What the framework would show besides its results: the output of passed tests, a warning, or a slow test's time. */
 export interface Remark {
   readonly kind: 'output' | 'warning' | 'duration';
-  /** Where it comes from, as the framework names that. */
+  /** Where the remark comes from, as the framework names that. */
   readonly sources: readonly string[];
   readonly text: string;
 }
@@ -92,10 +92,12 @@ export type CoverageEvent =
   /** One problem for each file that could not be read. */
   | { readonly kind: 'coverageIncomplete'; readonly problems: readonly string[] };
 
-/** It must not throw. */
+/** Receives the events of a run. A listener must not throw. */
 export type TestRunListener = (event: TestRunEvent) => void;
 
-/** The highest of the lower bounds of the pools. */
+/**
+ * Returns the shortest time in which the tests could have run, which is the highest of the lower bounds of the pools.
+ */
 export function shortestPossibleMs({ tests, batches }: Report): number {
   const bounds = Array.from(
     Map.groupBy(tests, ({ pool }) => pool),

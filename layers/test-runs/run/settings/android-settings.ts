@@ -1,6 +1,6 @@
 /** The APKs of one module. Paths are absolute, or relative to the folder of the run. */
 export interface AndroidOutput {
-  /** Absent: it is a library, whose tests contain its code. */
+  /** The app under test. Absent for a library, whose test APK contains its code. */
   readonly application?: string | undefined;
   readonly testApplication: string;
   /** Further parts of `application`. */
@@ -18,14 +18,14 @@ export interface PushedFile {
 
 /** A folder of a device that is empty before each batch, and is copied to the reports after it. */
 export interface PulledFolder {
-  /** Relative to the root. It is not empty, and has no `.` or `..`. */
+  /** The path relative to the root. It is not empty, and has no `.` or `..`. */
   readonly path: string;
   readonly root: PushedFile['root'] | 'APP_DATA';
-  /** The levels of folders above it in the reports. */
+  /** The levels of folders above this one in the reports. */
   readonly groupedBy: readonly ('pool' | 'device')[];
 }
 
-/** Where a number is 0, the device decides. */
+/** How the screen of a device is recorded. Where a number is 0, the device decides. */
 export interface VideoSettings {
   readonly kind: 'video';
   readonly width: number;
@@ -35,25 +35,26 @@ export interface VideoSettings {
   readonly partSeconds: number;
 }
 
-/** Marathon would make an `animation` of screenshots, which is not supported. */
+/** Whether and how screens are recorded. Marathon would make an `animation` of screenshots, which is not supported. */
 export type ScreenRecording = VideoSettings | { readonly kind: 'animation' } | { readonly kind: 'off' };
 
+/** The APKs of a run, and how devices install and run them. */
 export interface AndroidSettings {
   readonly outputs: readonly AndroidOutput[];
   readonly pushedFiles?: readonly PushedFile[] | undefined;
   readonly pulledFolders?: readonly PulledFolder[] | undefined;
-  /** Each instrumentation writes the data of JaCoCo, which is pulled. */
+  /** Whether each instrumentation writes the data of JaCoCo, which is then pulled. */
   readonly measuresCoverage?: boolean | undefined;
   /** Unless this is `off`, each failure also gets a screenshot. */
   readonly screenRecording?: ScreenRecording | undefined;
-  /** Passed tests get their video too. */
+  /** Whether passed tests get their video too. */
   readonly keepsAllVideos?: boolean | undefined;
-  /** Marathon would let the tests reach adb or the emulator. Many files ask for that without using it. */
+  /** Whether the file asks to let the tests reach adb or the emulator, as Marathon would. Many do without using it. */
   readonly wantsHostAccess?: boolean | undefined;
   readonly installOptions?: readonly string[] | undefined;
   readonly autoGrantPermission?: boolean | undefined;
   readonly instrumentationArgs?: InstrumentationArgs | undefined;
-  /** The tests are those that devices list with these arguments. Absent: also all others in the APK. */
+  /** The arguments with which devices list the tests. If they are absent, all other tests in the APK run too. */
   readonly listingArgs?: InstrumentationArgs | undefined;
   readonly applicationPmClear?: boolean | undefined;
   readonly testApplicationPmClear?: boolean | undefined;

@@ -3,11 +3,14 @@ import { qualifiedName } from '../../../../src/testing/test.ts';
 import type { VerdictRules } from '../../../../src/testing/verdicts.ts';
 import { readNames } from './read-lines.ts';
 
-/** It has spaces on both sides, because `Class#method` and `fixes #12` are names. */
+/** Matches a comment after a name. Its `#` needs spaces on both sides, as `Class#method` and `fixes #12` are names. */
 const COMMENT = /\s#(\s.*)?$/;
-/** As on pytest's command line, the id of a function stands for all its parameters. */
+/** Matches the parameters in an id. As on pytest's command line, the id of a function stands for all its parameters. */
 const PYTEST_PARAMETERS = /(::\w+)\[.*\]$/s;
-/** The length is limited, because all parents of a subtest together grow with its square. */
+/**
+ * Matches the name of a subtest in Go. Its length is limited, because the names of all its parents together grow with
+ * the square of that length.
+ */
 const GO_SUBTEST = /^([^#]{0,1024}#)((?:Test|Fuzz)[\p{L}\d_]{0,1024}\/\S{0,2048})$/u;
 
 /** Reads a file with the id of a test, or the name of a case, a suite or a file in each line. `*` matches any text. */
@@ -34,7 +37,10 @@ export async function readQuarantine(file: string): Promise<VerdictRules['isQuar
   };
 }
 
-/** `p#TestA/b/c` has the parents `p#TestA` and `p#TestA/b`. One with a wildcard would excuse unrelated cases. */
+/**
+ * Returns the parents of a subtest in Go: `p#TestA/b/c` has `p#TestA` and `p#TestA/b`. Parents with a wildcard are left
+ * out, because they would excuse unrelated cases.
+ */
 function parentsOf(name: string): readonly string[] {
   const [, suite = '', path = ''] = GO_SUBTEST.exec(name) ?? [];
   const parents = Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));

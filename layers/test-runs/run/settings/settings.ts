@@ -6,9 +6,12 @@ import type { AndroidSettings } from './android-settings.ts';
 /** The settings that a Marathonfile can contain. */
 export interface Settings {
   readonly strategies: Partial<Strategies>;
-  /** Selects the tests to run. @throws UsageError if the listing lacks the property that it selects by */
+  /**
+   * Selects the tests to run.
+   * @throws UsageError if the listing lacks the property that it selects by
+   */
   readonly filter?: (tests: readonly Test[]) => readonly Test[];
-  /** Whether `--exclude` names it. */
+  /** Returns whether `--exclude` names a test. */
   readonly isExcluded?: (test: Test) => boolean;
   readonly patterns?: TestPatterns;
   /** The filters of a Marathonfile as JSON. The history compares only runs with equal filters. */
@@ -26,7 +29,7 @@ export interface Settings {
   readonly ignoreFailures?: boolean;
   /** The APKs whose tests run instead of a command. */
   readonly android?: AndroidSettings | undefined;
-  /** Selects among the devices for these, by the label `serial`. */
+  /** Selects the devices for the APKs, by their label `serial`. */
   readonly usesSerial?: ((serial: string | undefined) => boolean) | undefined;
   /** Warnings about settings that have no effect. */
   readonly notices?: readonly string[];
@@ -38,6 +41,7 @@ export interface TestPatterns {
   readonly exclude: readonly string[];
 }
 
+/** All settings of a run, from the Marathonfile and the command line. */
 export interface TestRunSettings extends Settings {
   /** The folder of the project. */
   readonly directory: string;
@@ -45,22 +49,22 @@ export interface TestRunSettings extends Settings {
   readonly root?: string | undefined;
   /** The command that would run all tests on one machine. Empty for `android`. */
   readonly command: readonly string[];
-  /** Absent: detected from the command. */
+  /** The name of the framework. If it is absent, the framework is detected from the command. */
   readonly framework?: string | undefined;
   /** A shell command that prints one test per line, for a framework without built-in support. */
   readonly list?: string | undefined;
-  /** Lists the tests whose failures do not fail the run. */
+  /** The file that lists the tests whose failures do not fail the run. */
   readonly quarantineFile?: string | undefined;
   /** The project of the cluster, for the jobs and the history. */
   readonly project?: string | undefined;
-  /** Absent: from the variables of CI, or from git. */
+  /** The branch whose history is used. If it is absent, it comes from the variables of CI, or from git. */
   readonly branch?: string | undefined;
   readonly history: 'use' | 'ignore';
   /** Where to write a copy of the JUnit report. */
   readonly junitFile?: string | undefined;
-  /** Also write results for Allure. */
+  /** Whether results for Allure are written too. */
   readonly allure?: boolean | undefined;
-  /** A run without tests passes. */
+  /** Whether a run without tests passes. */
   readonly allowEmpty?: boolean | undefined;
   /** The run fails if more tests than this are skipped, or are gone since the previous run. */
   readonly maxSkipped?: number | undefined;
@@ -69,11 +73,12 @@ export interface TestRunSettings extends Settings {
 
 type JobFields = 'queue' | 'priority' | 'queueTimeout' | 'env' | 'secrets' | 'isolation' | 'constraints';
 
+/** How many test workers a run has, and what each of them gets. */
 export interface WorkerSettings extends Pick<JobSpec, JobFields> {
-  /** For each pool. Absent: as many as fit. */
+  /** The number of workers for each pool. If it is absent, the run has as many as fit. */
   readonly count?: number | undefined;
   readonly cpu?: number | undefined;
-  /** A size, such as `2GiB`. */
+  /** The memory of each worker, such as `2GiB`. */
   readonly memory?: string | undefined;
   readonly image?: string | undefined;
   /** The images of the containers that run beside each worker. */
@@ -87,10 +92,13 @@ export interface WorkerSettings extends Pick<JobSpec, JobFields> {
   readonly setup?: string | undefined;
 }
 
-/** Installs the dependencies once for all workers. If it does nothing else, the result is cached until a lock file changes. */
+/**
+ * A script that installs the dependencies once for all workers. If it does nothing else, its result is cached until a
+ * lock file changes.
+ */
 export interface Preparation {
   readonly script: string;
-  /** In addition to the usual ones, such as `package-lock.json`. */
+  /** Further files that the result depends on, besides the usual ones such as `package-lock.json`. */
   readonly lockFiles: readonly string[];
   readonly cache: 'use' | 'refresh';
 }

@@ -22,23 +22,28 @@ import { StepFailed, WorkerLost } from './workspace.ts';
 
 export type JobTemplate = Omit<JobSpec, 'command'>;
 
-/** The end of the log that is shown when preparing fails. */
+/** The number of lines at the end of the log that are shown when preparing fails. */
 const SHOWN_LINES = 200;
 
-/** For the files that a set of workers starts with. Trees are given by their root digests. */
+/** A request for the files that a set of workers starts with. Trees are given by their root digests. */
 interface InputsRequest extends SiteRequest {
   readonly client: QuorateClient;
   readonly sources: string;
   readonly template: JobTemplate;
 }
 
-/** The project after `--prepare`, on the machines of these jobs. */
+/**
+ * Runs `--prepare`, if there is one, on a machine that suits these workers. Returns the root digest of their inputs.
+ */
 export async function prepareInputs(request: InputsRequest): Promise<string> {
   const { workers, sources } = request;
   return workers.prepare === undefined ? sources : await runPreparation(request, workers.prepare);
 }
 
-/** Only the files that installing dependencies has added are cached, so that they can be combined with newer sources. */
+/**
+ * Returns the root digest of the prepared project. Only the files that installing dependencies has added are cached, so
+ * that they can be combined with newer sources.
+ */
 async function runPreparation(request: InputsRequest, preparation: Preparation): Promise<string> {
   const { client, sources, template, files, signal } = request;
   const prepare = (script: string, from: string): Promise<string> =>
@@ -96,7 +101,7 @@ async function runJob(request: InputsRequest, step: Step, rootDigest: string): P
 
 /**
  * Combines trees of the cluster, given by their root digests. Only folders that both have are read.
- * @param rule for the entries of `upper`, which hide those of `lower` in both cases
+ * @param rule whether the result has the entries of `upper`, which hide those of `lower` in both cases
  */
 async function combineTrees(
   client: QuorateClient,

@@ -39,7 +39,7 @@ import { servicesOfWorkers, throwWithLog } from './worker-services.ts';
 import { type Site, type Slot, throwAsLoss, WorkerLost } from './workspace.ts';
 
 const QUEUE_TIMEOUT = '30m';
-/** The outputs of these jobs are large, and useless after their run. */
+/** How long the jobs of a run are kept. Their outputs are large, and useless after the run. */
 const RETENTION = '1d';
 /** How long workers may take to end by themselves, so that they count as succeeded. */
 const END_MS = 300;
@@ -148,7 +148,10 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   return { pools, slots: parts.flatMap(({ slots }) => slots), devices: parts[0]?.devices };
 }
 
-/** Workers that run end with their shells, but only the lease removes those that are queued when this process dies. */
+/**
+ * Creates the group of the run, and renews its lease. If this process dies, running workers end with their shells, but
+ * only the lease removes those that are queued.
+ */
 async function createLeasedGroup({ groups }: QuorateClient, request: SiteRequest): Promise<string> {
   const { suite, project, cleanup, onEvent } = request;
   const group = await createWithDefaultLease((body) => groups.create(body), { name: `test ${suite}`, project });
@@ -161,7 +164,10 @@ async function createLeasedGroup({ groups }: QuorateClient, request: SiteRequest
   return group.id;
 }
 
-/** @throws WorkerLost if no suitable device appears in time */
+/**
+ * Waits until the cluster has a device for the APKs, and returns the layout of the workers.
+ * @throws WorkerLost if no suitable device appears in time
+ */
 async function awaitDevices(client: QuorateClient, worker: JobTemplate, request: SiteRequest): Promise<Layout> {
   const { workers, signal, onEvent } = request;
   const deadline = performance.now() + patienceOf(request);
@@ -228,7 +234,10 @@ function workersIn(sets: readonly WorkerSet[]): number {
   return sets.reduce((sum, { workers }) => sum + workers, 0);
 }
 
-/** @throws Rejection for an invalid setting */
+/**
+ * Returns the fields that all jobs of the run share.
+ * @throws Rejection for an invalid setting
+ */
 function templateOf({ project, workers, files, job }: SiteRequest): JobTemplate {
   const { queue, priority, queueTimeout = QUEUE_TIMEOUT, secrets, isolation, constraints, image, cpu } = workers;
   // Nodes of earlier releases refuse the short units.
@@ -260,13 +269,17 @@ async function startWorker(
   try {
     return await untilRunning(client, id, signal, onPlaced);
   } catch (error) {
-    // The run goes on without this worker, whose job would take the place of another.
+    // The run goes on without this worker, whose job would take the place of another. If cancelling fails, the job ends
+    // with the group.
     if (signal.reason instanceof WorkerLost) await client.jobs.cancel(id).catch(() => undefined);
     throw error;
   }
 }
 
-/** Attached workers end with their shells. If this fails, the others end later, because their client is gone. */
+/**
+ * Closes the group, and cancels its remaining jobs if asked to. Attached workers end with their shells. If this fails,
+ * the other workers end later, because their client is gone.
+ */
 async function endGroup({ groups }: QuorateClient, id: string, rest: 'leave' | 'cancel'): Promise<void> {
   try {
     await groups.close(id);

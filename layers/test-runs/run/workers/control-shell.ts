@@ -4,7 +4,7 @@ import { shorten } from '../../../../src/base/text.ts';
 import type { Input, Shell, Sink } from './run-step.ts';
 import { WorkerLost } from './workspace.ts';
 
-/** The output of a script that a signal has ended is incomplete, and its machine may be shutting down. */
+/** Ends the shell if a signal has ended a script, whose output is then incomplete. Its machine may be shutting down. */
 const EXIT_AFTER_SIGNAL = '_code=$?; [ $_code -le 128 ] || exit $_code';
 
 /** One shell for all short scripts of a worker, because each new one costs a connection and several processes. */
@@ -13,7 +13,7 @@ export class ControlShell {
   readonly #shell: Promise<Shell>;
   /** The output of the last script. After a loss, all later scripts fail with the same reason. */
   #last: Promise<Buffer> = Promise.resolve(Buffer.alloc(0));
-  /** Ends the output of each script. */
+  /** The marker that ends the output of each script. */
   readonly #mark = randomUUID();
   /** What the shell itself, or a program that starts it, has written to standard error. */
   #errors = '';
@@ -24,7 +24,10 @@ export class ControlShell {
     });
   }
 
-  /** @returns what the script wrote to standard output @throws WorkerLost */
+  /**
+   * Runs a script after all earlier ones, and returns what it wrote to standard output.
+   * @throws WorkerLost
+   */
   run(script: string): Promise<Buffer> {
     return (this.#last = this.#last.then(async () => {
       if (this.#input.writable)
@@ -42,9 +45,10 @@ export class ControlShell {
     }));
   }
 
-  /** Reading to its end closes the connection. Nothing waits for that, because the machine may be gone. */
+  /** Ends the shell. Reading to its end closes the connection. Nothing waits for that, as the machine may be gone. */
   close(): void {
     this.#input.end();
+    // An error only means that the shell is already gone.
     this.#shell.then(({ output }) => Array.fromAsync(output)).catch(() => undefined);
   }
 }

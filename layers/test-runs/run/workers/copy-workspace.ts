@@ -33,12 +33,15 @@ const LISTING = '.quorate-listing';
 const CHANNELS = 'exec 3>&2 2>&1';
 const TAR = 'COPYFILE_DISABLE=1 TAR_OPTIONS= tar -cf -';
 const LIST = listFolder(PROJECT);
-/** Sent before the archive, which cannot begin with it, when the step waits for its selection. */
+/** The byte that is sent before the archive when the step waits for its selection. No archive can begin with it. */
 const WAITING = '?';
-/** Further and larger files of a step arrive only at its end. */
+/** How much `mirror` copies. Further and larger files of a step arrive only at its end. */
 const MIRRORED = { files: 1000, fileBytes: 256 * 1024 * 1024 };
 const UNCHANGED = 'unchanged';
-/** The files outside of the shared folders that may name the work folder. Correcting them searches all dependencies. */
+/**
+ * Matches the files outside of the shared folders that may name the work folder. `reset` corrects paths only when
+ * needed, because that searches all dependencies.
+ */
 const RELOCATED = /(?:^|\/)\.?bin\/|(?:pyvenv\.cfg|\.pth|\.egg-link|direct_url\.json)$|__editable__/;
 
 /** A work folder with the layout of job-layout.ts, on this machine or in a job. */
@@ -46,12 +49,15 @@ export interface WorkerHost extends Pick<
   Workspace,
   'machine' | 'pool' | 'serial' | 'deviceType' | 'hasOwnNetwork' | 'mask'
 > {
-  /** Its real path. */
+  /** The real path of the work folder. */
   readonly work: string;
   scriptOf(step: Step, number: number): string;
-  /** Runs a script in the work folder. @throws WorkerLost, as does the output */
+  /**
+   * Runs a script in the work folder.
+   * @throws WorkerLost, as does reading the output
+   */
   start(script: Input, sink: Sink): Promise<Shell>;
-  /** Absent: it has none yet. */
+  /** The shell for short scripts, if the host has already started one. */
   readonly control?: ControlShell;
 }
 
@@ -67,11 +73,11 @@ interface Copy {
   count: number;
 }
 
-/** Folders of the project, which itself is `.`. */
+/** The folders in which a branch works, relative to the project, which itself is `.`. */
 export interface BranchPlace {
   /** Where the paths in the results of steps begin. */
   readonly folder: string;
-  /** Changes outside of it are neither reported nor undone. */
+  /** The folder whose changes are followed. Changes outside of it are neither reported nor undone. */
   readonly scope: string;
 }
 
@@ -90,7 +96,7 @@ export class CopyWorkspace implements Workspace {
   readonly #control: ControlShell;
   readonly #root: string;
   readonly #scope: string;
-  /** The folder of its last listing and its saved files: the work folder, unless it is a branch. */
+  /** The folder for the last listing and the saved files. It is the work folder, unless this workspace is a branch. */
   readonly #own: string;
   /** What `reset` restores. */
   #start: Listing = new Map();
@@ -100,7 +106,7 @@ export class CopyWorkspace implements Workspace {
   #current: Listing = new Map();
   /** The folder of the latest step. */
   #step: string | null = null;
-  /** The bytes of each file of the running step that `mirror` has copied. Null: no step is running. */
+  /** The number of bytes that `mirror` has copied of each file of the running step, or null if no step is running. */
   #mirrored: Map<string, number> | null = null;
 
   private constructor(copy: Copy, own: string, { folder, scope }: BranchPlace) {
@@ -120,7 +126,11 @@ export class CopyWorkspace implements Workspace {
     this.#own = own;
   }
 
-  /** @param fill a script that completes the layout @throws WorkerLost */
+  /**
+   * Completes the work folder of a host, and lists its files.
+   * @param fill a script that completes the layout
+   * @throws WorkerLost
+   */
   static async open(host: WorkerHost, files: ProjectFiles, fill: string, signal: AbortSignal): Promise<CopyWorkspace> {
     const control = host.control ?? new ControlShell((input, sink) => host.start(input, sink));
     const workspace = new CopyWorkspace({ host, files, control, count: 0 }, '.', { folder: files.cwd, scope: '.' });
@@ -135,8 +145,9 @@ export class CopyWorkspace implements Workspace {
   }
 
   /**
-   * Returns a workspace with the same files, for steps that run while a step of this one waits. Its `reset` restores the
-   * files as they are now. @throws WorkerLost
+   * Returns a workspace with the same files, for steps that run while a step of this one waits. Its `reset` restores
+   * the files as they are now.
+   * @throws WorkerLost
    */
   async branch(place: BranchPlace, signal: AbortSignal): Promise<CopyWorkspace> {
     const own = `branches/${(this.#copy.count += 1)}`;
@@ -148,12 +159,15 @@ export class CopyWorkspace implements Workspace {
     return branch;
   }
 
-  /** Runs a short script in the work folder, also beside a step. @returns its output @throws WorkerLost */
+  /**
+   * Runs a short script in the work folder, also beside a step, and returns its output.
+   * @throws WorkerLost
+   */
   runScript(script: string): Promise<Buffer> {
     return this.#control.run(script);
   }
 
-  /** The same for a script that runs for long. */
+  /** Starts a long-running script in the work folder, in a shell of its own. */
   startScript(script: Input): Promise<Shell> {
     return this.#host.start(script, async () => undefined);
   }
@@ -307,7 +321,7 @@ exit "$_code"`;
     }
   }
 
-  /** Runs commands that change the project. @returns the listing after them */
+  /** Runs commands that change the project, and returns the listing after them. */
   async #change(what: string, commands: readonly string[], signal: AbortSignal): Promise<Listing> {
     const script = ['exec 2>&1', ...commands, "printf '\\0'", `${LIST} | tee ${this.#own}/listing`].join('\n');
     const [output = '', listed = ''] = (await abortable(this.#control.run(script), signal)).toString().split('\0');
@@ -317,8 +331,9 @@ exit "$_code"`;
     throw new WorkerLost(`${what} failed: ${reason}`, 'giveUp');
   }
 
-  /** @returns whether the step has sent a complete listing, which comes after all its files */
+  /** Reads the listing that a step sends after all its files, and returns whether it is complete. */
   async #readListing(folder: string): Promise<boolean> {
+    // A step that was stopped has sent no listing, which counts as an incomplete one.
     const text = await readFile(join(folder, LISTING), 'utf8').catch(() => '');
     await rm(join(folder, LISTING), { force: true });
     const listing = text === `${UNCHANGED}\n` ? this.#current : listingOf(text);
@@ -326,7 +341,7 @@ exit "$_code"`;
     return listing !== null;
   }
 
-  /** Runs a script that sends an archive. Of a damaged archive, files are missing. */
+  /** Runs a script that sends an archive, and unpacks that. If the archive is damaged, files are missing. */
   async #unpack(script: string, folder: string, options: Unpacking, control?: StepControl): Promise<Ended> {
     const archive = new PassThrough();
     const unpacked = pipeline(archive, unpackTar(folder, options)).then(
@@ -358,14 +373,17 @@ exit "$_code"`;
   }
 }
 
-/** Passes the rest of the shell's input to the first process that opens the FIFO. Until then, opening it here blocks. */
+/**
+ * Returns shell code that passes the rest of the shell's input to the first process that opens the FIFO. Until then,
+ * its background process blocks on opening the FIFO.
+ */
 function feedSelection(folder: string): string {
   return `mkdir -p ${folder} && mkfifo ${folder}/selection || exit
 exec 4<&0
 { exec 2>/dev/null >${folder}/selection; rm ${folder}/selection; printf '${WAITING}' >&3; exec cat <&4 3>&-; } &`;
 }
 
-/** Unpacks the folder `out` of a step, and its listing. */
+/** Returns the options that unpack the folder `out` of a step, and its listing. */
 function resultFiles(): Unpacking {
   let remaining: number = LIMITS.testResultBytes;
   return {

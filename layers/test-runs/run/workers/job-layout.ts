@@ -8,19 +8,20 @@ import { foldersNamed, SHARED_NAMES } from './listing.ts';
 import { scriptOf } from './run-step.ts';
 import { useCaches } from './tool-caches.ts';
 
-/** The work folder of a worker, and of the job that prepares. */
+/** The layout of the work folder of a worker, and of the job that prepares. */
 
-/** The project as the worker got it, without its dependencies. No step runs there. */
+/** The folder with the project as the worker got it, without its dependencies. No step runs there. */
 export const BASE = 'base';
-/** What `--setup` or a script has changed in the project. */
+/** The folder with what `--setup` or a script has changed in the project. */
 export const SAVED = 'saved';
 const OUTSIDE_PROJECT = ['home', 'build'];
-/** What one job passes on to the next. */
+/** The paths that one job passes on to the next. */
 export const KEPT = [PROJECT, OUTSIDE, ORIGIN, ...OUTSIDE_PROJECT];
 const OWN_HOME = '_first_home=$HOME\nexport HOME="$(pwd -P)/home"\n[ -d "$HOME" ] || mkdir "$HOME"\n';
 /** Tools rewrite the hidden entries of `node_modules`, such as `.vite`, except for these, which hold packages. */
 const PACKAGE_STORES = ['.bin', '.pnpm', '.store', '.bun', '.deno'];
 
+/** Returns whether a path is a hidden entry of `node_modules` that tools rewrite. */
 export function isCacheOfDependencies(path: string): boolean {
   const name = /\/node_modules\/(\.[^/]+)$/.exec(path)?.[1];
   return name !== undefined && !PACKAGE_STORES.includes(name);
@@ -30,45 +31,62 @@ export function stepFolder(number: number): string {
   return `steps/${number}`;
 }
 
-type Place = Pick<ProjectFiles, 'cwd' | 'exports'>;
+type StepEnvironment = Pick<ProjectFiles, 'cwd' | 'exports'>;
 
-/** @param build the build folder, quoted for a shell */
-export function scriptInWork(step: Step, number: number, { cwd, exports }: Place, build = '"$_work/build"'): string {
+/**
+ * Returns the script that runs a step in a work folder.
+ * @param build the build folder, quoted for a shell
+ */
+export function scriptInWork(
+  step: Step,
+  number: number,
+  { cwd, exports }: StepEnvironment,
+  build = '"$_work/build"',
+): string {
   const at = (path: string): string => `"$_work"/${quote(path)}`;
   const own = stepFolder(number);
   const folders = { project: at(`${PROJECT}/${cwd}`), build, in: at(`${own}/in`), out: at(`${own}/out`) };
   return `_work=$(pwd -P)\n${exports}\n${scriptOf(step, folders)}`;
 }
 
-export function scriptInJob(step: Step, number: number, spec: Omit<JobSpec, 'command'>, place: Place): string {
+/** Returns the script that runs a step in a job, which also sets up its home folder and the caches of tools. */
+export function scriptInJob(
+  step: Step,
+  number: number,
+  spec: Omit<JobSpec, 'command'>,
+  environment: StepEnvironment,
+): string {
   const home = spec.env?.['HOME'] === undefined ? OWN_HOME : '';
   const caches = spec.caches === undefined ? '' : useCaches(spec, spec.outputs === undefined ? 'worker' : 'preparer');
   // What a command installs with rustup belongs into the job's home folder, which workers get, and not into the machine's.
   const rust = /\brustup\b/.test(step.script) ? '' : FIND_RUST;
-  return home + scriptInWork(step, number, { ...place, exports: `${place.exports}\n${caches}\n${rust}` });
+  return home + scriptInWork(step, number, { ...environment, exports: `${environment.exports}\n${caches}\n${rust}` });
 }
 
 const DEPENDENCIES = foldersNamed(SHARED_NAMES);
 
-/** The cp of BusyBox links equal files to each other. */
+/** Defines `_copy`, which makes writable copies. It separates hard links, as the cp of BusyBox links equal files. */
 const COPY = `_copy() {
   cp -RpP "$1" "$2" && chmod -R u+w "$2" &&
     find "$2" -type f -links +1 -exec sh -c 'for f; do cp -p "$f" "$0" && mv -f "$0" "$f" || exit; done' unlinked {} + || exit
 }`;
 
-/** For files that other jobs use too: they become BASE, and the project is a copy. The dependencies are moved over. */
+/**
+ * Shell code for inputs that other jobs use too: they become BASE, and the project is a copy of them. The dependencies
+ * are moved over.
+ */
 const REPLACE_PROJECT = `_n=0
 while IFS= read -r _folder; do mv "$_folder" shared/$((_n += 1)) || exit; done <shared/list
 mv ${PROJECT} ${BASE} && _copy ${BASE} ${PROJECT} || exit
 _n=0
 while IFS= read -r _folder; do mv shared/$((_n += 1)) "$_folder" || exit; done <shared/list`;
 
-/** So many paths fit into the arguments of a program on every system. */
+/** The number of paths that fit into the arguments of a program on every system. */
 const PATHS_PER_COPY = 200;
 
 /**
- * For the job's own files: they stay the project, and BASE is a copy without the dependencies. No folder is moved, because
- * an overlay without root would copy it.
+ * Shell code for inputs that are the job's own: they stay the project, and BASE is a copy without the dependencies. No
+ * folder is moved, because an overlay without root would copy it.
  */
 const KEEP_PROJECT = `_list=$(echo && cat shared/list && echo .) || exit
 _copy_around() {
@@ -95,8 +113,9 @@ ${REPLACE_PROJECT}
 fi`;
 
 /**
- * Turns the inputs of a job into BASE and a writable project. The folders of dependencies are never copied.
- * @param inputs `shared`: they are read-only, and may be links to files that other jobs use
+ * Returns a script that turns the inputs of a job into BASE and a writable project. The folders of dependencies are
+ * never copied.
+ * @param inputs `shared` if they are read-only, and may be links to files that other jobs use
  */
 export function fillFromInputs(inputs: 'shared' | 'writable'): string {
   return `${COPY}

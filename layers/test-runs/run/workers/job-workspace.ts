@@ -12,14 +12,20 @@ import { deviceTypeOf } from './shared-devices.ts';
 import type { SiteRequest } from './site-request.ts';
 import { throwAsLoss, WorkerLost, type Workspace } from './workspace.ts';
 
-/** Finds out where a worker is. @param device the labels of the device of its job */
+/**
+ * Finds out the machine and the pool of a worker.
+ * @param device the labels of the device of its job
+ */
 export type Inspect = (
   runner: string,
   device: Readonly<Record<string, string>>,
   shell: ControlShell,
 ) => Promise<Pick<Workspace, 'machine' | 'pool'>>;
 
-/** Runs steps as commands in a running job. The job ends when this process exits. @throws WorkerLost */
+/**
+ * Returns a workspace that runs steps as commands in a running job. The job ends when this process exits.
+ * @throws WorkerLost
+ */
 export async function jobWorkspace(
   client: QuorateClient,
   job: JobView,
@@ -55,12 +61,13 @@ export async function jobWorkspace(
     return await CopyWorkspace.open(host, files, fill, signal);
   } catch (error) {
     control.close();
+    // The original error matters more. If cancelling fails, the job ends with the group of the run.
     await client.jobs.cancel(job.id).catch(() => undefined);
     return throwAsLoss(error);
   }
 }
 
-/** The shell with this input keeps the job alive. */
+/** Wraps the input of a shell, so that this shell keeps the job alive until the input ends. */
 async function* holding(input: AsyncIterable<string>): AsyncGenerator<string, void> {
   yield `${HOLD}\n`;
   yield* input;

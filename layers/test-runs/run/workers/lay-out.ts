@@ -20,12 +20,13 @@ type LayoutRequest = Pick<SiteRequest, 'poolBy' | 'workers' | 'usesSerial'> & Pa
 
 /** Workers with equal jobs, which share what was prepared and compiled. */
 export interface WorkerSet {
-  /** Null: that of the device of each worker. */
+  /** The pool of these workers, or null if the device of each worker decides it. */
   readonly pool: string | null;
   readonly constraints: readonly string[];
   readonly workers: number;
 }
 
+/** The test pools of a run, and the workers that it starts for them. */
 export interface Layout {
   readonly pools: readonly string[];
   readonly sets: readonly WorkerSet[];
@@ -34,11 +35,11 @@ export interface Layout {
 /** A runner, or a machine that the cluster can add. */
 type Host = Pick<RunnerView, 'state' | 'paused' | 'hosted' | 'worker' | 'labels' | 'total'>;
 
-/** If the cluster does not say how many it holds. */
+/** The number of workers if the cluster does not say how many it holds. */
 const FALLBACK_WORKERS = 8;
 const PLATFORM = ['os', 'arch'];
 
-/** The machines that the cluster starts when workers wait for them. */
+/** Returns the machines that the cluster starts when workers wait for them. */
 export function addableMachines(platforms: readonly PlatformView[]): readonly Host[] {
   return platforms
     .flatMap(({ pools = [] }) => pools)
@@ -78,7 +79,7 @@ export function layOut(known: readonly Host[], { poolBy, workers: settings, proj
   return { pools: sets.map(({ pool }) => pool).toSorted(), sets };
 }
 
-/** For a token that may not list the runners. */
+/** Decides on the workers for a token that may not list the runners. Such a run cannot have pools. */
 export function layOutUnlisted(platform: PlatformView | null, { poolBy, workers }: LayoutRequest): Layout {
   if (poolBy.length > 0) throw new UsageError('pools need a token with the scope runners:read');
   const constraints = platform === null ? [] : sameAs([{ labels: { os: platform.os, arch: platform.arch } }], []);
@@ -86,7 +87,10 @@ export function layOutUnlisted(platform: PlatformView | null, { poolBy, workers 
   return { pools: [''], sets: [{ pool: '', constraints, workers: count }] };
 }
 
-/** For APKs, which run on the devices of any machine. Null: there is no suitable one at present. */
+/**
+ * Decides on the workers for APKs, which run on the devices of any machine. Returns null if there is no suitable device
+ * at present.
+ */
 export function layOutApks(
   platforms: readonly PlatformView[],
   { poolBy, usesSerial, workers }: LayoutRequest,
@@ -112,7 +116,10 @@ function needsAllDevices(): UsageError {
   );
 }
 
-/** Workers do not ask for the device of a pool, so each device that meets their constraints gets one. */
+/**
+ * Decides on the workers for pools of devices. A worker cannot ask for the device of a certain pool, so each device
+ * that meets the constraints gets a worker.
+ */
 function layOutDevices(
   runners: readonly Host[],
   settings: WorkerSettings & { readonly device: string },
@@ -131,16 +138,22 @@ function layOutDevices(
   };
 }
 
+/** Returns the name of the test pool of a runner or device with these labels. */
 export function poolOf(labels: Labels, poolBy: readonly string[]): string {
   return poolBy.map((label) => labels[label] ?? `no ${label}`).join(', ');
 }
 
-/** A worker with a device mostly waits for it, so it needs no processor unless the user says so. */
+/**
+ * Returns the processors of each worker. By default a worker with a device has none, as it mostly waits for the device.
+ */
 export function processorsOf({ cpu, device }: WorkerSettings): number {
   return cpu ?? (device === undefined ? 1 : 0);
 }
 
-/** What is installed or compiled on one platform does not run on another. */
+/**
+ * Returns the runners of the platform that holds the most workers. A set of workers uses only one platform, because
+ * what is installed or compiled on one does not run on another.
+ */
 function mainPlatform(runners: readonly Host[], settings: WorkerSettings): readonly Host[] {
   const platforms = [...Map.groupBy(runners, ({ labels }) => poolOf(labels, PLATFORM)).values()];
   return platforms.sort((a, b) => capacityOf(b, settings) - capacityOf(a, settings))[0] ?? [];
@@ -153,7 +166,7 @@ function sameAs([first]: readonly Pick<RunnerView, 'labels'>[], labels: readonly
   );
 }
 
-/** What decides which machines and devices suit a worker. */
+/** Returns the requirements that decide which machines and devices suit a worker. */
 function requirementsOf(settings: WorkerSettings): DeviceRequirements {
   const { constraints = [], device } = settings;
   const isolation = isolationOf(settings);
@@ -163,20 +176,20 @@ function requirementsOf(settings: WorkerSettings): DeviceRequirements {
   };
 }
 
-/** A runner with those of its devices of this kind among which constraints can choose. */
+/** Returns the labels of a runner, with its devices of this kind if constraints can choose among them. */
 function machineOf(labels: Labels, kind: string | undefined) {
   if (kind === undefined || labels[ASSIGNED_LABEL] !== 'yes') return { labels };
   return { labels, devices: devicesOf(labels, kind).map((own) => ({ kind, labels: own })) };
 }
 
-/** The labels of the runner's devices that meet the constraints. Null: it has none to choose from. */
+/** Returns the labels of the runner's devices that meet the constraints, or null if it has none to choose from. */
 function chosenDevices(labels: Labels, requirements: DeviceRequirements, kind: string): readonly Labels[] | null {
   const machine = machineOf(labels, kind);
   if (machine.devices === undefined || machine.devices.length === 0) return null;
   return suitableDevices(machine, requirements, kind).map((device) => device.labels);
 }
 
-/** The number of workers that these runners hold when they are idle. */
+/** Returns the number of workers that these runners hold when they are idle. */
 function capacityOf(runners: readonly Host[], settings: WorkerSettings): number {
   const { memory, device } = settings;
   const requirements = requirementsOf(settings);
@@ -204,7 +217,7 @@ function noRunner(labels: readonly string[]): Rejection {
   );
 }
 
-/** The name of a runner, or its short id if several runners have that name. */
+/** Returns the name of a runner, or its short id if several runners have that name. */
 export function machineName(runners: readonly RunnerView[], id: string): string {
   const [name = null] = runners.filter((runner) => runner.id === id).map(runnerName);
   const isUnique = runners.filter((runner) => runnerName(runner) === name).length === 1;

@@ -7,9 +7,9 @@ import { quote } from '../../../../src/base/text.ts';
 export const SHARED_NAMES: readonly string[] = ['node_modules', 'site-packages'];
 /** These folders are listed without their contents. */
 const OPAQUE_NAMES = [...SHARED_NAMES, '.git'];
-/** These are not listed. Their tools notice changed sources, and Gradle's daemon keeps its files open. */
+/** These folders are not listed. Their tools notice changed sources, and Gradle's daemon keeps its files open. */
 const UNLISTED_NAMES = ['__pycache__', '.gradle'];
-/** No path contains it. */
+/** The end of a record, and of the whole listing. No path contains it. */
 const END = '//\n';
 const RECORD = /^([\da-f]+) (\d+) ([^/]*)\/\.(?:\/(.+))?$/s;
 const KINDS: Readonly<Record<number, ListedEntry['kind']>> = { 0o04: 'directory', 0o10: 'file', 0o12: 'symlink' };
@@ -18,17 +18,17 @@ export interface ListedEntry {
   readonly kind: 'file' | 'directory' | 'symlink' | 'other';
   readonly mode: number;
   readonly size: number;
-  /** It changes when the file is written or replaced. */
+  /** A text that changes when the file is written or replaced. */
   readonly version: string;
 }
 
-/** By the path in the project, which itself is `.`. Folders come before their contents. */
+/** The files of a project by their paths in it, where the project itself is `.`. Folders come before their contents. */
 export type Listing = ReadonlyMap<string, ListedEntry>;
 
-/** Run once in the work folder, before `listFolder`. */
+/** A command that detects the variant of `stat`. It must run once in the work folder, before `listFolder`. */
 export const DETECT_STAT = 'stat -c %s . >/dev/null 2>&1 || : >bsd-stat';
 
-/** A command that prints the listing. */
+/** Returns a command that prints the listing of a folder. */
 export function listFolder(folder: string): string {
   return `(
   if [ -e bsd-stat ]; then set -- -f '%Xp %z %i %Fm/%N//'; else set -- -c '%f %s %i %y/%n//'; fi
@@ -38,12 +38,12 @@ export function listFolder(folder: string): string {
 ) 2>/dev/null`;
 }
 
-/** A condition for `find`. */
+/** Returns a condition for `find` that selects the folders with these names. */
 export function foldersNamed(names: readonly string[]): string {
   return `\\( ${names.map((name) => `-name ${name}`).join(' -o ')} \\) -type d`;
 }
 
-/** Null: the text is not complete. */
+/** Parses the output of `listFolder`, or returns null if the text is not complete. */
 export function listingOf(text: string): Listing | null {
   if (!text.endsWith(END + END)) return null;
   const listing = new Map<string, ListedEntry>();
@@ -56,7 +56,9 @@ export function listingOf(text: string): Listing | null {
   return listing;
 }
 
-/** The paths of `listing` that `other` lacks or has in another state. Changed contents do not change a folder. */
+/**
+ * Returns the paths of `listing` that `other` lacks or has in another state. Changed contents do not change a folder.
+ */
 export function differing(listing: Listing, other: Listing): readonly string[] {
   const differs = ([path, { kind, mode, size, version }]: readonly [string, ListedEntry]): boolean => {
     const found = other.get(path);
@@ -66,35 +68,35 @@ export function differing(listing: Listing, other: Listing): readonly string[] {
   return [...listing].filter(differs).map(([path]) => path);
 }
 
-/** A path at which the listings differ in more than the versions of files. */
+/** Returns a path at which the listings differ in more than the versions of files, if there is one. */
 export function firstMismatch(a: Listing, b: Listing): string | undefined {
   const plain = (listing: Listing): Listing =>
     new Map(listing.entries().map(([path, entry]) => [path, { ...entry, version: '' }]));
   return [...differing(plain(a), plain(b)), ...differing(plain(b), plain(a))][0];
 }
 
-/** @param scope a folder of the project, which itself is `.` */
+/** Returns whether a path is in the scope, which is a folder of the project or `.` for all of it. */
 export function isInScope(path: string, scope: string): boolean {
   return scope === '.' || path === scope || path.startsWith(`${scope}/`);
 }
 
-/** Whether the listing says nothing about its contents. */
+/** Returns whether the path is a folder that is listed without its contents. */
 export function isOpaque(path: string, listing: Listing): boolean {
   return listing.get(path)?.kind === 'directory' && OPAQUE_NAMES.includes(posix.basename(path));
 }
 
-/** Commands that apply a program to any number of paths in a folder. */
+/** Returns commands that apply a program to any number of paths in a folder. */
 export function forPaths(program: string, folder: string, paths: readonly string[], last = ''): readonly string[] {
   return inGroups(paths).map((some) => [program, ...some.map((path) => quote(`${folder}/${path}`)), last].join(' '));
 }
 
-/** Few enough paths for one command line. */
+/** Divides paths into groups that each fit on one command line. */
 export function inGroups(paths: readonly string[]): readonly (readonly string[])[] {
   const size = 200;
   return Array.from({ length: Math.ceil(paths.length / size) }, (_, at) => paths.slice(at * size, (at + 1) * size));
 }
 
-/** Commands that copy files and links to the same paths in another folder. */
+/** Returns commands that copy files and links to the same paths in another folder. */
 export function copying(paths: readonly string[], from: string, to: string): readonly string[] {
   return [...Map.groupBy(paths, (path) => posix.dirname(path))].flatMap(([folder, some]) => {
     const target = quote(`${to}/${folder}/`);

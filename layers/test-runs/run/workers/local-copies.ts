@@ -15,7 +15,7 @@ import type { SiteRequest } from './site-request.ts';
 
 const ENTRIES_PER_TURN = 256;
 
-/** `path` is relative to the work folder. */
+/** An entry of a work folder on this machine. Its `path` is relative to that folder. */
 type LocalEntry = { readonly path: string } & (
   | { readonly kind: 'directory' }
   | { readonly kind: 'symlink'; readonly target: string }
@@ -24,7 +24,10 @@ type LocalEntry = { readonly path: string } & (
 
 type FillWorkFolder = (work: string, signal: AbortSignal) => Promise<void>;
 
-/** The work folders of this machine are filled from a snapshot of the project, so that later edits do not reach the run. */
+/**
+ * Takes a snapshot of the project, and returns a function that fills a work folder of this machine from it. Later edits
+ * therefore do not reach the run.
+ */
 export async function snapshotProject(request: SiteRequest, temporary: string): Promise<FillWorkFolder> {
   const { files, workers, env, cleanup, signal, onEvent } = request;
   const snapshot = join(temporary, 'snapshot');
@@ -33,13 +36,13 @@ export async function snapshotProject(request: SiteRequest, temporary: string): 
   // `--setup` may install packages, which writes into their files.
   const shared = new Set(workers.setup === undefined ? folders.values().filter(isShared) : []);
   const entries = Array.from(folders, (path): LocalEntry => ({ kind: 'directory', path }));
-  for (const entry of entries) place(entry, snapshot);
+  for (const entry of entries) createEntry(entry, snapshot);
   const leftOut: string[] = [];
   let store: DependencyStore | undefined;
   for (const entry of listed) {
     try {
       if (entry.kind === 'symlink') {
-        place(entry, snapshot);
+        createEntry(entry, snapshot);
         entries.push(entry);
       } else if (entry.kind === 'file') {
         const { path, source } = entry;
@@ -60,21 +63,21 @@ export async function snapshotProject(request: SiteRequest, temporary: string): 
   }
   cleanup.defer(() => store?.trim());
   if (leftOut.length > 0) onEvent({ kind: 'notice', text: `workers do not get ${nameSome(leftOut)} (not readable)` });
-  // One after another, so that the first worker can start early.
+  // The folders are filled one after another, so that the first worker can start early.
   const filling = new Semaphore(1);
   return (work, stop) => filling.run(() => fill(work, snapshot, entries, stop));
 }
 
-/** @param entries their sources are in the snapshot or in the store */
+/** Creates the entries in a work folder. Their sources are in the snapshot or in the store of dependencies. */
 async function fill(work: string, snapshot: string, entries: LocalEntry[], signal: AbortSignal): Promise<void> {
   for (const [at, entry] of entries.entries()) {
-    place(entry, work);
+    createEntry(entry, work);
     if (at % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal });
   }
   await symlink(join(snapshot, PROJECT), join(work, BASE));
 }
 
-function place(entry: LocalEntry, folder: string): void {
+function createEntry(entry: LocalEntry, folder: string): void {
   const path = `${folder}/${entry.path}`;
   switch (entry.kind) {
     case 'directory':

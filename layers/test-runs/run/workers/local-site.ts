@@ -14,8 +14,8 @@ import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { type Site, type Slot, StepFailed } from './workspace.ts';
 
 /**
- * Prepares in the folder itself, as the user would. Then it runs tests in copies of the project,
- * with the environment of the caller.
+ * Returns the site of this machine. It prepares in the user's folder itself, as the user would, and then runs tests in
+ * copies of the project, with the environment of the caller.
  * @param stamp a file in the folder of the reports, for the key of the last preparation
  */
 export async function openLocalSite(request: SiteRequest, stamp: string): Promise<Site<CopyWorkspace>> {
@@ -42,8 +42,9 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
   };
   const { prepare } = workers;
   const key = prepare?.cache === 'use' ? await localKey(request, prepare) : null;
-  const isPrepared =
-    prepare === undefined || (key !== null && (await readFile(stamp, 'utf8').catch(() => null)) === key);
+  // Without a readable stamp, the project is prepared again.
+  const lastKey = key === null ? null : await readFile(stamp, 'utf8').catch(() => null);
+  const isPrepared = prepare === undefined || (key !== null && lastKey === key);
   if (!isPrepared) {
     await rm(stamp, { force: true });
     await runPreparation(prepare.script);
@@ -71,13 +72,19 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
   return { pools: [''], slots: Array.from({ length }, (_, at) => slotOf(at)) };
 }
 
-/** The user may have chosen other tools, or installed other packages, since the last preparation. */
+/**
+ * Returns the cache key of a preparation on this machine. It includes PATH and the times of the dependencies, because
+ * the user may have chosen other tools, or installed other packages, since the last preparation.
+ */
 function localKey(request: SiteRequest, preparation: Preparation): Promise<string | null> {
   const times = request.files.dependencies.map((path) => statSync(join(request.files.root, path)).mtimeMs);
   return keyOfPreparation(request, preparation, [request.folder, request.env['PATH'], times]);
 }
 
-/** Tests may have left folders that are not writable. The modes of files stay, because other runs share some. */
+/**
+ * Removes a folder, in which tests may have left subfolders that are not writable. The modes of files stay, because
+ * other runs share some of them.
+ */
 async function removeFolder(folder: string): Promise<void> {
   const path = quote(folder);
   const script = `exec 2>/dev/null
@@ -86,7 +93,7 @@ rm -rf ${path} || { find ${path} -type d ! -perm -700 -exec chmod u+rwx {} \\; ;
   await supervise(startShell('/', process.env, script), { signal: new AbortController().signal });
 }
 
-/** Ignoring them would run the tests in another environment than the user requested. */
+/** Refuses the flags that need a cluster. Ignoring them would run the tests in another environment than requested. */
 function expectNoClusterSettings({ workers, poolBy }: SiteRequest): void {
   const { image, services, isolation, secrets, constraints, device } = workers;
   const byFlag = {

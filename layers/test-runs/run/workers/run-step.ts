@@ -18,7 +18,10 @@ export type Input = AsyncIterable<string>;
 /** How long a daemon that has left the process group may keep the output open. */
 const LINGER_MS = 1000;
 
-/** Descriptor 3 closes when this process exits, even if it is killed. The guard then kills the processes of the step. */
+/**
+ * Starts a shell with a guard. Descriptor 3 closes when this process exits, even if it is killed, and the guard then
+ * kills the processes of the step.
+ */
 const GUARDED_SHELL = '({ read -r _ <&3; kill -KILL 0; } >/dev/null 2>&1 &); exec /bin/sh -s 3<&-';
 
 /** The folders of a step, quoted for a shell. */
@@ -31,18 +34,24 @@ export interface StepFolders {
 
 /** A shell that runs a step. */
 export interface Shell {
-  /** Returns its exit code; null if it was stopped. */
+  /** Yields the output of the shell, and then returns its exit code, or null if it was stopped. */
   readonly output: AsyncGenerator<Uint8Array, number | null>;
-  /** Kills all its processes. */
+  /** Kills all processes of the shell. */
   stop(): void;
 }
 
-/** The variables that number the workers of a run. @param at counts from 0 */
+/**
+ * Returns the variables that number the workers of a run.
+ * @param at the position of the worker, counted from 0
+ */
 export function workerVariables(at: number, workers: number): Readonly<Record<string, string>> {
   return { QUORATE_TEST_WORKER: String(at + 1), QUORATE_TEST_WORKERS: String(workers) };
 }
 
-/** For `sh -s`: unlike an argument, standard input can hold the names of any number of tests. */
+/**
+ * Returns the script of a step for `sh -s`. Unlike an argument, standard input can hold the names of any number of
+ * tests.
+ */
 export function scriptOf({ script, files = {} }: Step, folders: StepFolders): string {
   return [
     'exec 2>&1',
@@ -72,7 +81,7 @@ export async function supervise(
   }
 }
 
-/** Runs a script on this machine. Its processes end with it. */
+/** Runs a script on this machine. The processes that it starts end with it. */
 export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string | Input, sink?: Sink): Shell {
   const child = spawn('/bin/sh', ['-c', GUARDED_SHELL], {
     cwd,
@@ -81,6 +90,7 @@ export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string |
     stdio: ['pipe', 'pipe', 'pipe', 'pipe'],
   }) as ChildProcessByStdio<Writable, Readable, Readable>;
   let isStopped = false;
+  // The shell may exit before it has read its input, which its exit code shows.
   Readable.from(script).pipe(child.stdin.on('error', () => undefined));
   child.on('error', (error) => child.stdout.destroy(error));
   const exited = Promise.withResolvers<number | null>();
@@ -89,6 +99,7 @@ export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string |
     setTimeout(() => child.stdout.destroy(), LINGER_MS).unref();
     exited.resolve(code ?? (isStopped ? null : exitCodeOfSignal(signal)));
   });
+  // If reading standard error fails, the output and the exit code still say how the shell has ended.
   const drained = (async () => {
     for await (const chunk of child.stderr as AsyncIterable<Uint8Array>) await sink?.(chunk);
   })().catch(() => undefined);

@@ -6,9 +6,9 @@ import { poolOf } from './lay-out.ts';
 import type { Devices, Slot, Workspace } from './workspace.ts';
 
 interface Dependencies {
-  /** The capacity of the cluster for the workers of this run. */
+  /** Asks for the capacity of the cluster for the workers of this run. */
   readonly measure: (signal: AbortSignal) => Promise<readonly PlatformView[]>;
-  /** @returns the slots that the run lacks for this many devices */
+  /** Returns the slots that the run lacks for this many devices. */
   readonly growTo: (workers: number) => readonly Slot[];
 }
 
@@ -18,7 +18,10 @@ interface Options extends Pick<Devices, 'patienceMs'> {
   readonly usesSerial?: ((serial: string | undefined) => boolean) | undefined;
 }
 
-/** Tests may ask for certain versions of Android, or for a model that is no emulator. */
+/**
+ * Returns the type of a device, which is its version of Android and its model. Tests may ask for certain versions, or
+ * for a model that is no emulator.
+ */
 export function deviceTypeOf(labels: Device['labels']): string {
   return poolOf(labels, ['os-version', 'device-model']);
 }
@@ -30,10 +33,12 @@ export class SharedDevices implements Devices {
   readonly #options: Options;
   #platforms: readonly PlatformView[] = [];
   #seenPools: ReadonlySet<string> = new Set();
-  /** Those of the last check that found any. */
+  /** The devices of the last check that found any. */
   #devices: readonly Device['labels'][] = [];
   #pauseMs = 0;
-  /** The machines by `nameOf` the device, because emulators have the same serials everywhere. */
+  /**
+   * The machines on which each device was rejected, by `nameOf` the device. Emulators have the same serials everywhere.
+   */
   readonly #rejected = new Map<string, ReadonlySet<string>>();
 
   constructor(dependencies: Dependencies, options: Options) {

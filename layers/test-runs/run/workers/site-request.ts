@@ -9,6 +9,7 @@ import type { RunSecrets } from '../project/run-secrets.ts';
 import type { WorkFolderRequest } from '../project/work-folder.ts';
 import type { Preparation, Settings } from '../settings/settings.ts';
 
+/** What a site needs to give a run its workers. */
 export interface SiteRequest extends ProjectRequest, WorkFolderRequest, Pick<Settings, 'usesSerial'> {
   readonly suite: string;
   readonly framework: Framework;
@@ -24,13 +25,13 @@ export interface SiteRequest extends ProjectRequest, WorkFolderRequest, Pick<Set
 const TOP_MODULE = /^(?:src\/)?(?!test_)\w+(?:\/__init__)?\.py$/;
 
 /**
- * The cache key of a preparation. Null: its result may contain sources, so it must run every time.
- * @param place what else its result depends on
+ * Returns the cache key of a preparation, or null if its result may contain sources, so that it must run every time.
+ * @param environment what else its result depends on
  */
 export async function keyOfPreparation(
   { folder, suite, files }: Pick<SiteRequest, 'folder' | 'suite' | 'files'>,
   { script, lockFiles }: Preparation,
-  place: unknown,
+  environment: unknown,
 ): Promise<string | null> {
   const inputs = inputsOfPreparation(script, files);
   if (inputs === null) return null;
@@ -39,6 +40,6 @@ export async function keyOfPreparation(
   // An editable installation lists the packages and modules at the top of its project.
   const modules = files.sources.map(({ path }) => path).filter((path) => TOP_MODULE.test(relative(files.cwd, path)));
   const { cwd, dependencies, env } = files;
-  const key = [suite, script, place, paths, hashes, modules.toSorted(), cwd, dependencies, env];
+  const key = [suite, script, environment, paths, hashes, modules.toSorted(), cwd, dependencies, env];
   return hash('sha256', JSON.stringify(key)).slice(0, 32);
 }

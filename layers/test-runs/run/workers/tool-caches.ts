@@ -8,7 +8,10 @@ import type { SiteRequest } from './site-request.ts';
 
 const CACHE = 'cache';
 
-/** Java ignores `$HOME`. Go's index of packages trusts the size and time of a file, which do not show every change. */
+/**
+ * Shell code that points tools to the cache and the home folder. Java needs its own variables, because it ignores
+ * `$HOME`. Go's index of packages is off, as it trusts the size and time of a file, which do not show every change.
+ */
 const VARIABLES = `export QUORATE_TEST_CACHE="$_cache" GOCACHE="\${GOCACHE:-$_cache/go-build}" GODEBUG="\${GODEBUG:+$GODEBUG,}goindex=0"
 export npm_config_cache="\${npm_config_cache:-\${NPM_CONFIG_CACHE:-$_cache/npm}}" npm_config_logs_dir="\${npm_config_logs_dir:-$_work/npm-logs}"
 export PIP_CACHE_DIR="\${PIP_CACHE_DIR:-$_cache/pip}" UV_CACHE_DIR="\${UV_CACHE_DIR:-$_cache/uv}" UV_LINK_MODE="\${UV_LINK_MODE:-copy}"
@@ -21,7 +24,10 @@ const LINK_IMAGE = `for _tool in .cargo .gradle .m2; do
   for _part in "$_first_home/$_tool"/*; do [ ! -e "$_part" ] || ln -s "$_part" home/$_tool; done
 done`;
 
-/** Workers get a copy of what the job has changed in its image. The logs of Gradle may contain the environment. */
+/**
+ * Shell code that gives workers a copy of what the preparing job has changed in its image. It removes the logs of
+ * Gradle, which may contain the environment.
+ */
 const PASS_ON = `rm -rf "$_work/home/.gradle/daemon"
 for _part in "$_work"/home/.cargo/* "$_work"/home/.gradle/* "$_work"/home/.m2/*; do
   _from=$_first_home\${_part#"$_work/home"}
@@ -30,9 +36,12 @@ for _part in "$_work"/home/.cargo/* "$_work"/home/.gradle/* "$_work"/home/.m2/*;
 done`;
 
 /**
- * Only downloads are cached, and no settings, credentials or installed programs. What `mvn install` has left among them
- * would stand in for the sources of this run, and a failed download would not be tried again. So a file stays only if it
- * has the checksum of its download. A complete install may write checksums too, but names no repository for its files.
+ * Shell code that links the download folders of Cargo, Gradle and Maven to the cache. Settings, credentials and
+ * installed programs are not cached.
+ *
+ * It also cleans Maven's repository: what `mvn install` has left there would stand in for the sources of this run, and
+ * a failed download would not be tried again. So a file stays only if it has the checksum of its download. A complete
+ * install may write checksums too, but is recognized because it names no repository for its files.
  */
 const LINK_CACHE = `_link() { mkdir -p "$@" && ln -s "$@"; }
 _link "$_cache/cargo/registry" "$_cache/cargo/git" home/.cargo
@@ -45,9 +54,9 @@ find "$_cache/m2/repository" \\( -name '*-SNAPSHOT' -o -name maven-metadata-loca
   while read -r _sum _file; do _known=; read -r _known <"$_file.sha1"; case $_known in *"$_sum"*) ;; *) rm -f "$_file" ;; esac; done`;
 
 /**
- * Starts each step of a job with the cache. Tools use what `--prepare` has left in the home folder, or else what the image
- * has in `$_first_home`, or else the cache. Go's cached test results expire.
- * @param role `preparer`: a job before the workers, whose downloads must reach them in the home folder
+ * Returns the shell code that starts each step of a job with the cache. Tools use what `--prepare` has left in the home
+ * folder, or else what the image has in `$_first_home`, or else the cache. Go's cached test results expire.
+ * @param role `preparer` for a job before the workers, whose downloads must reach them in the home folder
  */
 export function useCaches({ image }: Pick<JobSpec, 'image'>, role: 'preparer' | 'worker'): string {
   return `_cache=$_work/${CACHE}
@@ -62,20 +71,26 @@ ${VARIABLES}
 ${role === 'worker' ? USE_GO_MODULES : `trap ${quote(PASS_ON)} EXIT`}`;
 }
 
-/** The runs of protected refs have caches of their own. The cluster decides whether a job may use them. */
+/**
+ * Returns the suffix that gives the runs of protected refs caches of their own. The cluster decides whether a job may
+ * use them.
+ */
 export function cacheSuffix({ env, job }: Pick<SiteRequest, 'env' | 'job'>): string {
   const isClaimed = [env['CI_COMMIT_REF_PROTECTED'], env['GITHUB_REF_PROTECTED']].includes('true');
   return isClaimed || (job !== null && isOfProtectedRef(job.spec)) ? PROTECTED_SUFFIX : '';
 }
 
-/** All suites of a project share it that have the same framework and run on the same kind of machine. */
+/** Returns the cache of a job. All suites of a project share it if they have the same framework and kind of machine. */
 export function toolCache(request: SiteRequest, { constraints, image }: Omit<JobSpec, 'command'>): JobCache {
-  const place = hash('sha256', JSON.stringify([constraints, image])).slice(0, 16);
-  const key = `test-${request.framework.name}-${place}${cacheSuffix(request)}`;
+  const machines = hash('sha256', JSON.stringify([constraints, image])).slice(0, 16);
+  const key = `test-${request.framework.name}-${machines}${cacheSuffix(request)}`;
   return { key, path: CACHE, mode: 'resident', on: 'finished' };
 }
 
-/** Below level 4, a cluster has no resident caches, and copies them instead. One that is protected may be refused. */
+/**
+ * Submits a job, and falls back if the cluster refuses its cache. Below level 4 there are no resident caches, so the
+ * cache is copied instead. A job that may not use a protected cache runs without one.
+ */
 export function submitWithCache<Job>(spec: JobSpec, submit: (spec: JobSpec) => Promise<Job>): Promise<Job> {
   return submit(spec).catch((error: unknown) => {
     const [cache] = spec.caches ?? [];

@@ -6,10 +6,10 @@ import { UsageError } from '../../../../node/client/usage-error.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import { WorkerLost } from './workspace.ts';
 
-/** The log of a job is complete when the cluster has recorded its end. */
+/** How long to wait for the end of a job, whose log is complete only when the cluster has recorded that end. */
 const END_MS = 2000;
 const SHOWN_LINES = 20;
-/** With the values of the workers, a service would not find its programs or its settings. */
+/** The variables that services do not get. With the workers' values, they would not find their programs or settings. */
 const OWN_VARIABLES: ReadonlySet<string> = new Set(['PATH', 'HOME']);
 
 /**

@@ -7,39 +7,49 @@ import type { Listing } from './listing.ts';
 export interface Site<Opened extends Workspace = Workspace> {
   readonly pools: readonly string[];
   readonly slots: readonly Slot<Opened>[];
-  /** One of `slots`. Only its worker runs the final check, so it stays, and the run ends with it. */
+  /** The slot whose worker alone runs the final check. That worker stays, and the run ends with it. */
   readonly mainSlot?: Slot<Opened> | undefined;
   /** Slots that may be added while the tests run. */
   readonly laterSlots?: readonly Promise<readonly Slot<Opened>[]>[];
-  /** Absent: the workers need none. */
+  /** The devices of the cluster. Absent if the workers need none. */
   readonly devices?: Devices | undefined;
 }
 
-/** Devices come and go, and other runs need them too. A worker cannot choose which one it gets. */
+/**
+ * The devices that a run may use. They come and go, and other runs need them too. A worker cannot choose which one it
+ * gets.
+ */
 export interface Devices {
-  /** Whether others were waiting for one at the last check. */
+  /** Whether other jobs were waiting for a device at the last check. */
   readonly areContended: boolean;
-  /** Those of the devices at that check, as far as their own labels decide. */
+  /** The test pools of the devices at the last check, as far as their own labels decide. */
   readonly pools: readonly string[];
-  /** How long the run waits for one that it can use. */
+  /** How long the run waits for a device that it can use. */
   readonly patienceMs: number;
-  /** @returns slots for the devices that have appeared */
+  /** Waits for the next check, and returns slots for the devices that have appeared. */
   nextCheck(signal: AbortSignal): Promise<readonly Slot[]>;
   accepts(workspace: Workspace): boolean;
   /** Excludes a device with a serial from the rest of the run. */
   reject(workspace: Workspace): void;
   areAllRejected(pool: string): boolean;
-  /** The types of the accepted devices, also of busy ones. None if a run with so few slots may never get them. */
+  /**
+   * Returns the types of the accepted devices, also of busy ones, or none if a run with so few slots may never get
+   * them.
+   */
   typesIn(pool: string, slots: number): readonly string[];
 }
 
 /** The capacity for one worker at a time. */
 export interface Slot<Opened extends Workspace = Workspace> {
-  /** The name of its workers in reports. Absent: its position among the slots. */
+  /** The name of this slot's workers in reports. The default is its position among the slots. */
   readonly name?: string;
-  /** Null: it depends on the device that the worker gets. */
+  /** The test pool, or null if it depends on the device that the worker gets. */
   readonly pool: string | null;
-  /** @param onPlaced called when it has a machine, and will be ready soon @throws WorkerLost */
+  /**
+   * Starts a worker, and waits until it is ready.
+   * @param onPlaced called when the worker has a machine, and will be ready soon
+   * @throws WorkerLost
+   */
   open(signal: AbortSignal, onPlaced: () => void): Promise<Opened>;
 }
 
@@ -47,21 +57,29 @@ export interface Slot<Opened extends Workspace = Workspace> {
 export interface Workspace extends AsyncDisposable {
   readonly machine: string;
   readonly pool: string;
-  /** That of its device. */
+  /** The serial of the worker's device. */
   readonly serial?: string | undefined;
   readonly deviceType?: string | undefined;
-  /** It is known to share its ports with no other worker. */
+  /** Whether the worker is known to share its ports with no other worker. */
   readonly hasOwnNetwork?: boolean | undefined;
   /** Replaces the values of secrets. */
   readonly mask: (text: string) => string;
-  /** @param folder an empty one of this machine, for the files of the step @throws WorkerLost */
+  /**
+   * Runs a step to its end.
+   * @param folder an empty folder of this machine, for the files of the step
+   * @throws WorkerLost
+   */
   run(step: Step, folder: string, control: StepControl): Promise<FinishedStep>;
   /**
-   * Appends to the files in a folder of this machine what the running step has added to its own. @throws WorkerLost
+   * Appends what the running step has added to its files to their copies in a folder of this machine.
    * @returns null if the step has ended, which may leave the copy incomplete
+   * @throws WorkerLost
    */
   mirror(folder: string): Promise<(StepResult & { readonly hasGrown: boolean }) | null>;
-  /** Makes the project again as it was after preparing, compiling and `--setup`. @throws WorkerLost */
+  /**
+   * Restores the project to its state after preparing, compiling and `--setup`.
+   * @throws WorkerLost
+   */
   reset(signal: AbortSignal): Promise<void>;
   /**
    * Takes units away from the running step (see `Framework.claimsUnits`), from `to` down to `from`, and stops at the
@@ -71,7 +89,7 @@ export interface Workspace extends AsyncDisposable {
   claim(from: number, to: number): Promise<number>;
 }
 
-/** The same workspace, with some methods replaced. */
+/** Returns the same workspace with some methods replaced. */
 export function withMethods(workspace: Workspace, methods: Partial<Workspace>): Workspace {
   const { machine, pool, serial, deviceType, hasOwnNetwork, mask } = workspace;
   return {
@@ -94,7 +112,10 @@ export interface StepControl {
   /** Stops the step. What it has written so far is still returned. */
   readonly signal: AbortSignal;
   readonly onOutput?: (chunk: Uint8Array) => void;
-  /** Called when the step opens the FIFO of `Framework.select`, with a function that fills it. Absent: it has none. */
+  /**
+   * Called when the step opens the FIFO of `Framework.select`, with a function that fills it. Without this callback,
+   * the step has no FIFO.
+   */
   readonly onWaiting?: (select: (selection: string) => void) => void;
   /** Suspends the step's time limits while it waits for other steps, or restarts them. */
   readonly pauseLimits?: (isPaused: boolean) => void;
@@ -113,18 +134,24 @@ export interface StepFiles {
   /** What the step has created or changed, without folders. */
   readonly written: readonly string[];
   readonly deleted: readonly string[];
-  /** Copies those that are regular files into a folder of this machine. @throws WorkerLost */
+  /**
+   * Copies those of the paths that are regular files into a folder of this machine.
+   * @throws WorkerLost
+   */
   fetch(paths: readonly string[], folder: string): Promise<void>;
-  /** The same for the files as the worker got them. */
+  /** Copies files as `fetch` does, but in the state in which the worker got them. */
   fetchOriginals(paths: readonly string[], folder: string): Promise<void>;
-  /** Makes this the state that `reset` restores. Only the first call for a worker counts. @throws WorkerLost */
+  /**
+   * Makes this the state that `reset` restores. Only the first call for a worker counts.
+   * @throws WorkerLost
+   */
   keep(signal: AbortSignal): Promise<void>;
 }
 
 /** The machine or the connection has failed, which says nothing about the tests. */
 export class WorkerLost extends Error {
   override readonly name = 'WorkerLost';
-  /** Whether to start a replacement. `endRun`: no other worker can continue either. */
+  /** Whether to start a replacement. `endRun` means that no other worker can continue either. */
   readonly next: 'replace' | 'giveUp' | 'endRun';
 
   /** @param options the `cause` is a refusal by the cluster, with which the run ends if it gets no worker at all */
@@ -134,11 +161,16 @@ export class WorkerLost extends Error {
   }
 }
 
-/** A refused token ends the run, because all workers share it. @param afterRefusal for any other lasting error */
+/**
+ * Throws an error of the client as WorkerLost, and any other error unchanged. A refused token ends the run, because all
+ * workers share it.
+ * @param afterRefusal what follows any other lasting error
+ */
 export function throwAsLoss(error: unknown, afterRefusal: WorkerLost['next'] = 'replace'): never {
   if (!isClientError(error)) throw error;
   const isDenied = error instanceof ApiError && (error.status === 401 || error.status === 403);
-  const next = isTemporary(error) ? 'replace' : isDenied ? 'endRun' : afterRefusal;
+  const afterLastingError = isDenied ? 'endRun' : afterRefusal;
+  const next = isTemporary(error) ? 'replace' : afterLastingError;
   throw new WorkerLost(error.message, next, next === 'replace' ? {} : { cause: error });
 }
 
