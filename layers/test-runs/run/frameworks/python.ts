@@ -33,7 +33,7 @@ const COVERAGE_RUN = 'export QUORATE_TEST_COVERAGE_RUN=1';
 const OWN_DATA_FILE = 'export COVERAGE_FILE="$QUORATE_TEST_IN/.coverage"';
 const PRINT_NOTES = 'cat "$QUORATE_TEST_OUT/notes" 2>/dev/null';
 const SEEDS = 2 ** 32;
-/** Of the table of the coverage, in the output of the final check. */
+/** The number of lines of the coverage table that are shown in the output of the final check. */
 const CONCLUSION_LINES = 100;
 
 /** The flags of syrupy, inline-snapshot, pytest-regressions, pytest-golden, pytest-regtest and similar plugins. */
@@ -42,8 +42,8 @@ const UPDATES =
 const READS_CACHE = / --(lf|last-failed|ff|failed-first|nf|new-first|sw|stepwise|randomly-seed[= ]last) /;
 
 /**
- * The first lines of a step that runs any command whole, and its files. The runs of pytest, unittest and Django in the
- * command behave as usual, and append their cases to `events.jsonl` as `end` events of this test.
+ * Returns the first lines and the files of a step that runs any command whole. The runs of pytest, unittest and Django
+ * in the command behave as usual, and append their cases to `events.jsonl` as `end` events of this test.
  */
 export function observePython(test: string): Required<Pick<Step, 'script' | 'files'>> {
   return {
@@ -80,7 +80,10 @@ export async function detectDjango(request: FrameworkRequest): Promise<Framework
   return null;
 }
 
-/** @param found null for a script, which may start the framework several times */
+/**
+ * Returns what the frameworks of Python have in common.
+ * @param found the framework in the command, or null for a script, which may start the framework several times
+ */
 function pythonFramework(
   name: string,
   found: Invocation | null,
@@ -127,6 +130,7 @@ function pythonFramework(
     list: { script, files: { ...MODULES, 'request.json': requestFor('list') } },
     async readList(result) {
       const [reason] = await Array.fromAsync(readStepLines(result, 'notes'));
+      // This fails if the framework has listed nothing, which the following lines handle.
       const tests = await readList({ ...result, exitCode: 0 }).catch(() => null);
       // A script may have started several sessions, of which only some have listed.
       if (reason !== undefined && (tests === null || !startsOnce)) throw new NotDivided(reason, OBSERVER);
@@ -147,12 +151,18 @@ function pythonFramework(
   };
 }
 
-/** A process may take the tests of a unit for each other, and also the parameters of a function, as in `test[#2]`. */
+/**
+ * Returns a key that is equal for tests that a process may mistake for each other: those of one unit, and the
+ * parameters of one function, as in `test[#2]`.
+ */
 function familyOf({ id, unit = id }: Test): string {
   return unit.replace(/\[#\d+\]$/, '');
 }
 
-/** For `env PYTHONPATH=src pytest`, which would hide our modules. */
+/**
+ * Returns the command for a shell, with our modules added to any PYTHONPATH that it sets. `env PYTHONPATH=src pytest`
+ * would hide them otherwise.
+ */
 function withOwnPath(command: readonly string[]): string {
   const extended = (word: string): string => `PYTHONPATH="$QUORATE_TEST_IN":${shellWords([word.replace(/^\w+=/, '')])}`;
   return command.map((word) => (/^PYTHONPATH=\S+$/.test(word) ? extended(word) : shellWords([word]))).join(' ');

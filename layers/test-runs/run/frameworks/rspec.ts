@@ -6,11 +6,17 @@ import { readList, readResults } from './common/plugin-events.ts';
 import { readStepLines } from './common/step-files.ts';
 
 const PLUGIN = { 'quorate_rspec.rb': readFileSync(new URL('./plugins/quorate_rspec.rb', import.meta.url), 'utf8') };
-/** RSpec adds the files that this variable requires to those of its other options. */
+/**
+ * A script that loads the plugin through SPEC_OPTS. RSpec adds the files that this variable requires to those of its
+ * other options.
+ */
 const REQUIRE_PLUGIN = `export QUORATE_TEST_SPEC_OPTS="$SPEC_OPTS"
 export SPEC_OPTS="$SPEC_OPTS --require '$QUORATE_TEST_IN/quorate_rspec.rb'"`;
 
-/** RSpec is divided into files, whatever `split` requests. Each batch loads all of them, so that filters see all. */
+/**
+ * Returns the framework for RSpec, or null for any other command. RSpec is divided into files, whatever `split`
+ * requests. Each batch loads all files, so that filters see all examples.
+ */
 export async function detectRSpec({ command, name, split }: FrameworkRequest): Promise<Framework | null> {
   const withoutBundler = command.filter((_, at) => !isBundleExec(command, at) && !isBundleExec(command, at - 1));
   if (name !== 'rspec' && findProgram(withoutBundler, /^rspec$/) === null) return null;

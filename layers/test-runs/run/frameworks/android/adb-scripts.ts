@@ -10,24 +10,31 @@ import { ADDED_FIELDS } from './instrumentation-output.ts';
 import type { Selection } from './selection.ts';
 import { DISCARD_VIDEO, SAVE_VIDEO, startVideo } from './video.ts';
 
-/** The scripts that drive the device of a worker. */
+/** The shell scripts with which a test worker drives its Android device through adb. */
 
-/** Apps may read files there. */
+/** A folder on the device whose files apps may read. */
 const DEVICE_FOLDER = '/data/local/tmp';
 const TEST_FILE = `${DEVICE_FOLDER}/quorate-tests`;
 const LOGCAT_LINES = 5000;
-/** Only this line shows that the connection has lasted, because adb has no reliable exit code. */
+/**
+ * The last line of a command on the device. Only this line shows that the connection has lasted, because adb has no
+ * reliable exit code.
+ */
 const END = 'QUORATE_END';
-/** This line has the properties on which `@SdkSuppress` and `@RequiresDevice` depend. */
+/** The prefix of the line with the device's properties on which `@SdkSuppress` and `@RequiresDevice` depend. */
 const DEVICE = 'QUORATE_DEVICE';
 /** The codes of PackageManager for a device that is out of order, or that the app is not made for. */
 const DEVICE_FAULTS = `INSUFFICIENT_STORAGE MEDIA_UNAVAILABLE CONTAINER_ERROR INTERNAL_ERROR UID_CHANGED ABORTED
   USER_RESTRICTED VERIFICATION_TIMEOUT UPDATE_INCOMPATIBLE VERSION_DOWNGRADE
   OLDER_SDK NO_MATCHING_ABIS CPU_ABI_INCOMPATIBLE MISSING_FEATURE MISSING_SHARED_LIBRARY`.split(/\s+/);
 
+/** The names of the files in which the state of a device is captured after a failure. */
 export const CAPTURED = { logcat: 'logcat.txt', screenshot: 'screenshot.png' } as const;
 
-/** `adb logcat` would wait forever for a device that is gone. `watch` is a stage of its own so as not to delay `record`. */
+/**
+ * The shell functions that every step begins with. `adb logcat` would wait forever for a device that is gone, so logcat
+ * runs through `adb shell`. `watch` is a separate stage of the pipeline, so that capturing does not delay `record`.
+ */
 const FUNCTIONS = `command -v adb >/dev/null || { echo 'adb is not on the PATH of the worker'; exit 127; }
 cr=$(printf '\\r')
 expect_device() { case $(adb shell echo ${END}) in *${END}*) ;; *) exit ${DEVICE_LOST} ;; esac; }
@@ -63,7 +70,10 @@ instrument() {
   grep -q '^INSTRUMENTATION_CODE: -1' "$out.log" || expect_android "$out"
 }`;
 
-/** Like Marathon, it tries three times. A failure without a code is one of the connection or the system. */
+/**
+ * Defines `install_apk`, which tries three times, as Marathon does. A failure without a code of PackageManager is
+ * blamed on the connection or the system, not on the app.
+ */
 const INSTALL = `install_apk() {
   apk=$1; shift
   for _ in 1 2 3; do said=$(adb "$@" 2>&1) && printf '%s\\n' "$said" | grep -q ^Success && return; done
@@ -74,11 +84,12 @@ const INSTALL = `install_apk() {
   fail "$apk: $said"
 }`;
 
+/** The instrumentation of a test APK: its package, the class of its runner, and the package that it tests. */
 export interface Instrumentation {
   readonly package: string;
   readonly runner: string;
   readonly target: string;
-  /** Its output is in the file `NAME.log`. `NAME.ended` exists once that is complete. */
+  /** The base name of its files. The output is in `NAME.log`, and `NAME.ended` exists once that output is complete. */
   readonly name: string;
 }
 
@@ -88,7 +99,8 @@ export const INSPECT_STEP: Step = stepOf([
 ]);
 
 /**
- * Each package is removed first: an earlier run may have left another signature, a later version, or its data.
+ * Returns the step that installs the APKs and pushes the files. Each package is removed first, because an earlier run
+ * may have left another signature, a later version, or its data.
  * @param packages the APKs of each package
  * @param pushed the paths of files and folders, by their paths on the device
  */
@@ -122,7 +134,11 @@ export function installStep(
   return { ...step, files: { 'clean-up': cleanUpScript(packages, removals) } };
 }
 
-/** It stays for a later attempt while the device is booting. Before Android 7, adb installs from a copy of each APK. */
+/**
+ * Returns the script that removes what this run has put on a device. The script deletes itself at its end, but stays
+ * for a later attempt if the device is still booting. Before Android 7, adb installs from a copy of each APK, so these
+ * copies are removed too.
+ */
 function cleanUpScript(packages: ReadonlyMap<string, readonly string[]>, removals: readonly string[]): string {
   const isBooting = `*'find service'*|*'Is the system running'*`;
   return [
@@ -142,7 +158,10 @@ function remove(path: string): string {
   return `rm -rf ${quote(path)}`;
 }
 
-/** An earlier batch may have changed the pushed files. `adb push` would put a folder inside one that exists. */
+/**
+ * Returns the commands that push the files again, because an earlier batch may have changed them. The old copies are
+ * removed first, since `adb push` would put a folder inside one that exists.
+ */
 function resetFiles(pushed: ReadonlyMap<string, string>, otherRemovals: readonly string[]): readonly string[] {
   const removals = [...otherRemovals, ...pushed.keys().map(remove)];
   if (removals.length === 0) return [];
@@ -153,14 +172,22 @@ function quietly(command: string): string {
   return `adb shell ${quote(command)} >/dev/null 2>&1`;
 }
 
+/** Returns the step that lists the tests of each instrumentation without running them. */
 export function listStep(all: readonly Instrumentation[], settings: AndroidSettings): Step {
   const args: Record<string, string> = { ...settings.instrumentationArgs, ...settings.listingArgs, log: 'true' };
   // Marathon tolerates an APK without this listener, and annotations are known without it.
   if (args['listener']?.endsWith('.TestAnnotationProducer')) delete args['listener'];
-  return stepOf(all.map((one) => `instrument ${one.name} list ${quote(amInstrument(one, [], args))}`));
+  const commands = all.map((instrumentation) => {
+    const onDevice = amInstrument(instrumentation, [], args);
+    return `instrument ${instrumentation.name} list ${quote(onDevice)}`;
+  });
+  return stepOf(commands);
 }
 
-/** @param pushed as for `installStep` */
+/**
+ * Returns the step that runs the selected tests of each instrumentation in turn.
+ * @param pushed the paths of files and folders, by their paths on the device
+ */
 export function runStep(
   selections: ReadonlyMap<Instrumentation, Selection>,
   pushed: ReadonlyMap<string, string>,
@@ -168,34 +195,42 @@ export function runStep(
 ): Step {
   const files: Record<string, string> = {};
   const apps = Array.from(selections.keys(), ({ target }) => target);
-  const commands = Array.from(selections, ([one, selection], turn) => {
+  const commands = Array.from(selections, ([instrumentation, selection], turn) => {
     const cleared = [
-      ...(settings.applicationPmClear ? [one.target] : []),
-      ...(settings.testApplicationPmClear ? [one.package] : []),
+      ...(settings.applicationPmClear ? [instrumentation.target] : []),
+      ...(settings.testApplicationPmClear ? [instrumentation.package] : []),
     ];
     const flags = settings.disableWindowAnimation ? ['--no-window-animation'] : [];
-    const args = withCoverage(settings, one.target, { ...settings.instrumentationArgs, ...argumentsOf(selection) });
+    const args = withCoverage(settings, instrumentation.target, {
+      ...settings.instrumentationArgs,
+      ...argumentsOf(selection),
+    });
     const before = [
       ...saveBeforeClearing(settings, apps, turn),
       ...cleared.map((name) => `pm clear ${quote(name)}`),
-      ...allowWriting(settings, one.target),
+      ...allowWriting(settings, instrumentation.target),
     ];
-    const run = `instrument ${one.name} run ${quote([...before, amInstrument(one, flags, args)].join(' && '))}`;
+    const onDevice = [...before, amInstrument(instrumentation, flags, args)].join(' && ');
+    const run = `instrument ${instrumentation.name} run ${quote(onDevice)}`;
     if (selection.kind !== 'file') return run;
-    files[one.name] = `${selection.names.join('\n')}\n`;
-    const file = `"$QUORATE_TEST_IN"/${one.name}`;
+    files[instrumentation.name] = `${selection.names.join('\n')}\n`;
+    const file = `"$QUORATE_TEST_IN"/${instrumentation.name}`;
     return `chmod 644 ${file}\n${push(file, TEST_FILE)}\n${run}`;
   });
   const recorder = settings.screenRecording?.kind === 'video' ? [quietly(startVideo(settings.screenRecording))] : [];
   return { ...stepOf([...resetFiles(pushed, removePulled(settings, apps)), ...recorder, ...commands]), files };
 }
 
-/** @param apps the packages that the batch has tested */
+/**
+ * Returns how to fetch the pulled folders after a batch, or null if there are none.
+ * @param apps the packages that the batch has tested
+ */
 export function pullOf(apps: readonly string[], settings: AndroidSettings): Pull | null {
   const { commands, archives } = pullFolders(settings, apps);
   return archives.length === 0 ? null : { step: stepOf(commands), archives };
 }
 
+/** Returns the steps that end the video of a batch, or undefined if the settings ask for no video. */
 export function recordingOf({ screenRecording, keepsAllVideos }: AndroidSettings): Recording | undefined {
   if (screenRecording?.kind !== 'video') return undefined;
   const keeps = keepsAllVideos ? 'all' : 'failed';
@@ -213,14 +248,18 @@ function argumentsOf(selection: Selection): InstrumentationArgs {
   }
 }
 
-/** Some devices cannot capture their screen, and some screens must not appear in reports. */
+/**
+ * Turns off the screenshots of a step if the settings say so. Some devices cannot capture their screen, and some
+ * screens must not appear in reports.
+ */
 export function withScreenSettings(step: Step, { screenRecording }: AndroidSettings): Step {
   return screenRecording?.kind === 'off' ? { ...step, script: `no_screenshots=1\n${step.script}` } : step;
 }
 
-function amInstrument(one: Instrumentation, flags: readonly string[], args: InstrumentationArgs): string {
+function amInstrument(instrumentation: Instrumentation, flags: readonly string[], args: InstrumentationArgs): string {
   const extras = Object.entries(args).flatMap((pair) => ['-e', ...pair]);
-  return `am instrument -w -r ${shellWords([...flags, ...extras, `${one.package}/${one.runner}`])}`;
+  const component = `${instrumentation.package}/${instrumentation.runner}`;
+  return `am instrument -w -r ${shellWords([...flags, ...extras, component])}`;
 }
 
 function push(quotedSource: string, target: string): string {

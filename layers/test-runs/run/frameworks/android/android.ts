@@ -17,13 +17,16 @@ import { readDexClasses, readManifest } from './apk.ts';
 import { pushTarget } from './file-sync.ts';
 import { TestPackage } from './test-package.ts';
 
-/** With these, a batch would run other tests than its own, or report them as passed without running them. */
+/**
+ * The instrumentation arguments that users may not set. With them, a batch would run other tests than its own, or
+ * report its tests as passed without running them.
+ */
 const RESERVED_ARGUMENTS = ['class', 'testFile', 'log'];
 
 /**
- * Runs the instrumented tests of APKs on the device of each worker.
- * @param folder that of the run
- * @throws UsageError
+ * Returns the framework that runs the instrumented tests of APKs on the device of each worker.
+ * @param folder the folder of the run, to which the paths in the settings are relative
+ * @throws UsageError if the settings or the APKs cannot be used
  */
 export async function androidFramework(settings: AndroidSettings, folder: string): Promise<Framework> {
   const reserved = RESERVED_ARGUMENTS.find((key) => (settings.instrumentationArgs?.[key] ?? 'false') !== 'false');
@@ -33,7 +36,7 @@ export async function androidFramework(settings: AndroidSettings, folder: string
   const pushed = pushedByTarget(settings, folder);
   const packages = await Array.fromAsync(readTestPackages(settings, folder));
   const instrumentations = packages.map(({ instrumentation }) => instrumentation);
-  // The tests would run against whichever build a device happens to have.
+  // Without the APK of their target, the tests would run against whichever build a device happens to have.
   const orphan = instrumentations.find(({ target }) => !apks.has(target));
   if (orphan !== undefined)
     throw new UsageError(
@@ -41,7 +44,7 @@ export async function androidFramework(settings: AndroidSettings, folder: string
       'name its APK as applicationApk, or as application in outputs',
     );
   const owners = new Map<string, TestPackage>();
-  const divide = (tests: readonly Test[]): readonly (readonly [TestPackage, readonly Test[]])[] =>
+  const groupByPackage = (tests: readonly Test[]): readonly (readonly [TestPackage, readonly Test[]])[] =>
     packages
       .map((one) => [one, tests.filter(({ id }) => owners.get(id) === one)] as const)
       .filter(([, own]) => own.length > 0);
@@ -54,7 +57,7 @@ export async function androidFramework(settings: AndroidSettings, folder: string
       inspect: withScreenSettings(INSPECT_STEP, settings),
       recording: recordingOf(settings),
       pull(tests) {
-        const apps = divide(tests).map(([one]) => one.instrumentation.target);
+        const apps = groupByPackage(tests).map(([one]) => one.instrumentation.target);
         return pullOf(apps, settings);
       },
     },
@@ -68,11 +71,11 @@ export async function androidFramework(settings: AndroidSettings, folder: string
       return (await Promise.all(lists)).flat();
     },
     run(tests) {
-      const selections = divide(tests).map(([one, own]) => [one.instrumentation, one.select(own)] as const);
+      const selections = groupByPackage(tests).map(([one, own]) => [one.instrumentation, one.select(own)] as const);
       return withScreenSettings(runStep(new Map(selections), pushed, settings), settings);
     },
     readResults: async (tests, result) =>
-      joinResults(await Promise.all(divide(tests).map(([one, own]) => one.readResults(own, result)))),
+      joinResults(await Promise.all(groupByPackage(tests).map(([one, own]) => one.readResults(own, result)))),
   };
 }
 
@@ -120,7 +123,9 @@ async function* readTestPackages(settings: AndroidSettings, folder: string): Asy
   }
 }
 
-/** adb must not mistake it for an option. */
+/**
+ * Returns the path relative to the run's folder. It begins with `./`, so that adb does not mistake it for an option.
+ */
 function pathOnWorker(folder: string, path: string): string {
   return `./${relative(folder, resolve(folder, path))}`;
 }

@@ -9,22 +9,30 @@ const CHUNK = { headerBytes: 8, strings: 0x1, element: 0x102 } as const;
 const ATTRIBUTE_BYTES = 20;
 const UTF8_FLAG = 0x100;
 
+/** The facts that a test run needs from the `AndroidManifest.xml` of an APK. */
 export interface Manifest {
   readonly package: string;
-  /** Null: it has no tests. */
+  /** The class of the test runner and the package that it tests, or null if the APK has no tests. */
   readonly instrumentation: { readonly runner: string; readonly target: string } | null;
 }
 
-/** @throws UsageError */
+/**
+ * Reads the manifest of an APK.
+ * @throws UsageError if the file cannot be read or is no APK
+ */
 export async function readManifest(apk: string): Promise<Manifest> {
   const [manifest] = await readEntries(apk, /^AndroidManifest\.xml$/, parseManifest);
   if (!manifest) throw new UsageError(`${apk} is not an APK: it has no manifest that names a package`);
   return manifest;
 }
 
-/** By their qualified names. @throws UsageError */
+/**
+ * Returns the classes of an APK by their qualified names.
+ * @throws UsageError if the file cannot be read
+ */
 export async function readDexClasses(apk: string): Promise<ReadonlyMap<string, DexClass>> {
-  return new Map((await readEntries(apk, /^classes\d*\.dex$/, parseDex)).flat().map((one) => [one.name, one]));
+  const classes = (await readEntries(apk, /^classes\d*\.dex$/, parseDex)).flat();
+  return new Map(classes.map((dexClass) => [dexClass.name, dexClass]));
 }
 
 async function readEntries<Parsed>(apk: string, names: RegExp, parse: (bytes: Buffer) => Parsed): Promise<Parsed[]> {
@@ -45,12 +53,18 @@ async function readEntries<Parsed>(apk: string, names: RegExp, parse: (bytes: Bu
   }
 }
 
-/** Like Marathon, it uses the last of several instrumentations. @throws RangeError if it is damaged */
+/**
+ * Parses a manifest in binary XML, and returns null if it names no package. Of several instrumentations the last one
+ * counts, as in Marathon.
+ * @throws RangeError if the manifest is damaged
+ */
 export function parseManifest(xml: Buffer): Manifest | null {
   const elements = new Map<string, Buffer>();
   let strings: Buffer = Buffer.alloc(0);
-  for (let at: number = CHUNK.headerBytes; at < xml.length;) {
-    const chunk = xml.subarray(at, (at += xml.readUInt32LE(at + 4)));
+  for (let offset: number = CHUNK.headerBytes; offset < xml.length;) {
+    const chunkBytes = xml.readUInt32LE(offset + 4);
+    const chunk = xml.subarray(offset, offset + chunkBytes);
+    offset += chunkBytes;
     const type = chunk.readUInt16LE(0);
     const body = chunk.subarray(chunk.readUInt16LE(2));
     if (type === CHUNK.strings) strings = chunk;
@@ -65,12 +79,13 @@ export function parseManifest(xml: Buffer): Manifest | null {
     return null;
   };
   const name = attribute('manifest', 'package');
-  // A class without a dot is relative to the package, which `am` understands only with one.
+  // A class name without a dot is relative to the package, but `am` understands that only if it begins with a dot.
   const runner = attribute('instrumentation', 'name')?.replace(/^[^.]+$/, '.$&');
   const target = attribute('instrumentation', 'targetPackage');
   return name === null ? null : { package: name, instrumentation: runner && target ? { runner, target } : null };
 }
 
+/** Returns a string of a string pool chunk, which is encoded in either UTF-16 or UTF-8. */
 function stringAt(pool: Buffer, index: number): string {
   const at = pool.readUInt32LE(20) + pool.readUInt32LE(pool.readUInt16LE(2) + 4 * index);
   if ((pool.readUInt32LE(16) & UTF8_FLAG) === 0)

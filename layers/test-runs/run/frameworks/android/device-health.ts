@@ -1,6 +1,9 @@
 import { DEVICE_LOST } from '../common/framework.ts';
 
-/** Android restarts by itself after a crash. The whole wait must be shorter than the inspection after a timeout. */
+/**
+ * How often a worker checks whether Android has restarted, which it does by itself after a crash. The whole wait must
+ * be shorter than the inspection after a timeout.
+ */
 const RECOVERY_CHECKS = 20;
 const RECOVERY_PAUSE_SECONDS = 2;
 
@@ -8,8 +11,9 @@ const RECOVERY_PAUSE_SECONDS = 2;
 export const ANDROID_DOWN = '.down';
 
 /**
- * Defines `expect_android PREFIX`, because adbd answers even if Android has crashed. It ends the worker in that case,
- * but first gives Android time to restart: the next worker sets the device aside if it cannot install the apps.
+ * Defines the shell function `expect_android PREFIX`, which is needed because adbd answers even if Android has crashed.
+ * In that case the function ends the worker. It first gives Android time to restart, because the next worker sets the
+ * device aside if it cannot install the apps.
  */
 export const EXPECT_ANDROID = `is_android_up() {
   case $(adb shell 'service check activity; pm path android' 2>&1) in *': found'*package:*) ;; *) return 1 ;; esac

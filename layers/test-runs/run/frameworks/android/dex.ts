@@ -1,4 +1,7 @@
-/** Where the header points to each table, and the size of its rows: https://source.android.com/docs/core/runtime/dex-format */
+/**
+ * For each table of a dex file, the offset of the header field that points to it, and the size of its rows. See
+ * https://source.android.com/docs/core/runtime/dex-format.
+ */
 const TABLES = { strings: [60, 4], types: [68, 4], methods: [92, 8], classes: [100, 32] } as const;
 const CLASS_COUNT_AT = 96;
 const ACC_ABSTRACT = 0x400;
@@ -7,11 +10,13 @@ const NO_INDEX = 0xffff_ffff;
 /** The qualified names of annotations, by the name of the method. */
 type AnnotatedMethods = ReadonlyMap<string, readonly string[]>;
 
+/** A decoded variable-length integer, and the offset of the byte after it. */
 interface Leb128 {
   readonly value: number;
   readonly end: number;
 }
 
+/** A class in the code of an APK. The names of classes and annotations are qualified. */
 export interface DexClass {
   readonly name: string;
   readonly parent: string | null;
@@ -22,7 +27,10 @@ export interface DexClass {
   readonly methods: AnnotatedMethods;
 }
 
-/** Reads what a device does not list. @throws RangeError if it is damaged */
+/**
+ * Reads the classes of a dex file with their annotations, which a device does not list.
+ * @throws RangeError if the file is damaged
+ */
 export function parseDex(dex: Buffer): readonly DexClass[] {
   const word = (at: number): number => dex.readUInt32LE(at);
   const row = (table: keyof typeof TABLES, index: number): number => word(TABLES[table][0]) + index * TABLES[table][1];
@@ -44,7 +52,8 @@ export function parseDex(dex: Buffer): readonly DexClass[] {
   const runnerAt = (set: number): string | null => {
     const item = itemsAt(set).find(({ value }) => type(value) === 'org.junit.runner.RunWith');
     if (item === undefined) return null;
-    // Its only element follows their count: a name, a byte with the size of the value, and the value.
+    // The annotation has one element, after the count of elements: a name, a byte with the size of the value, and the
+    // value.
     const { end } = readLeb128(dex, item.end + 1);
     return type(dex.readUIntLE(end + 1, (dex.readUInt8(end) >> 5) + 1));
   };
@@ -68,14 +77,17 @@ export function parseDex(dex: Buffer): readonly DexClass[] {
   });
 }
 
-/** A class and its ancestors, as far as the APK contains them. */
+/** Returns a class and its ancestors, as far as the APK contains them. */
 export function lineageOf(classes: ReadonlyMap<string, DexClass>, name: string): readonly DexClass[] {
   const lineage = new Set<DexClass>();
   for (let one = classes.get(name); one && !lineage.has(one); one = classes.get(one.parent ?? '')) lineage.add(one);
   return [...lineage];
 }
 
-/** With inherited methods and the annotations of classes, by the rules of Marathon's dex-test-parser. */
+/**
+ * Returns the annotations of each method of a class. Inherited methods and the annotations of classes are included, by
+ * the rules of Marathon's dex-test-parser.
+ */
 export function annotatedMethods(classes: ReadonlyMap<string, DexClass>, name: string): AnnotatedMethods {
   const isInherited = (annotation: string): boolean =>
     classes.get(annotation)?.annotations.includes('java.lang.annotation.Inherited') === true;
@@ -98,7 +110,7 @@ function readLeb128(bytes: Buffer, at: number): Leb128 {
   }
 }
 
-/** It encodes each half of a surrogate pair by itself. */
+/** Decodes Java's modified UTF-8, which encodes each half of a surrogate pair separately. */
 function fromModifiedUtf8(bytes: Buffer): string {
   return bytes.toString('latin1').replaceAll(/[\xc0-\xef][\x80-\xbf]+/g, (unit) => {
     const [first = 0, ...rest] = Buffer.from(unit, 'latin1');

@@ -7,18 +7,22 @@ const IN_PROGRESS = '2';
 const RESULT_OK = '-1';
 /** The heading of a failure in the summary of JUnit, if it names a class and no method. */
 const FAILED_CLASS = /(?<=^\d+\) )[^\s()]+$/gm;
-/** Any other code ends a test with a failure. */
+/** The result for each status code that ends a test. Any other code ends it with a failure. */
 const ENDINGS: ReadonlyMap<string, CaseResult['status']> = new Map([
   ['0', 'passed'],
   ['-3', 'skipped'],
   ['-4', 'skipped'],
 ]);
 
-/** Fields that the worker adds to a status: when it arrived, in seconds, and the folder with its logcat and screenshot. */
+/**
+ * The fields that the worker adds to a status: its time of arrival in seconds, and the folder with its logcat and
+ * screenshot.
+ */
 export const ADDED_FIELDS = { time: 'quorate.time', capture: 'quorate.capture' } as const;
 /** The name under which a runner reports a whole class, as when `@BeforeClass` fails. */
 export const WHOLE_CLASS = 'null';
 
+/** A test as the output of an instrumentation reports it. */
 export interface ReportedTest {
   readonly suite: string;
   readonly name: string;
@@ -33,19 +37,25 @@ export interface InstrumentationOutput {
   readonly tests: readonly ReportedTest[];
   /** How many tests the runner has announced. */
   readonly announced: number;
-  /** Those that the summary names. Old runners send no status if `@BeforeClass` fails after another class has run. */
+  /**
+   * The classes that JUnit's summary names as failed. Old runners send no status if `@BeforeClass` fails after another
+   * class has run.
+   */
   readonly failedClasses: ReadonlySet<string>;
-  /** Null: the instrumentation has run to its end. */
+  /** What went wrong with the instrumentation, or null if it has run to its end. */
   readonly problem: string | null;
   /** Android has not said how the instrumentation ended, so the app need not be the cause of the problem. */
   readonly isCutOff: boolean;
-  /** Of the device after the instrumentation. */
+  /** The folder with the logcat and screenshot that were captured after the instrumentation, if it did not end well. */
   readonly capture: string | undefined;
 }
 
 type Fields = Map<string, { output: string }>;
 
-/** Reads what `am instrument -r` has printed so far. Its exit code is 0 even after a crash, so only this counts. */
+/**
+ * Parses what `am instrument -r` has printed so far. Only this output counts, because the exit code is 0 even after a
+ * crash.
+ */
 export async function parseInstrumentation(
   lines: AsyncIterable<string> | Iterable<string>,
 ): Promise<InstrumentationOutput> {
@@ -64,7 +74,8 @@ export async function parseInstrumentation(
     if (kind === undefined) appendLine(value, line);
     else if (kind === 'STATUS' || kind === 'RESULT') {
       const [key = '', text = ''] = rest.split(/=(.*)/s);
-      (kind === 'STATUS' ? status : result).set(key, (value = { output: `${text}\n` }));
+      value = { output: `${text}\n` };
+      (kind === 'STATUS' ? status : result).set(key, value);
     } else {
       value = other;
       if (kind === 'CODE') code = rest.trim();
@@ -95,8 +106,9 @@ export async function parseInstrumentation(
 }
 
 /**
- * @param latest by qualified name, because the events of tests may overlap
- * @returns an error that belongs to no test
+ * Applies one status of the runner to the tests: it starts a test or ends one.
+ * @param latest the most recent test of each qualified name, which is needed because the events of tests may overlap
+ * @returns the text of an error that belongs to no test, if the status reports one
  */
 function applyStatus(
   tests: ReportedTest[],
@@ -111,8 +123,10 @@ function applyStatus(
     return field(fields, 'Error') ?? (code === '-2' ? stack || 'an unnamed test failed' : undefined);
   const nowMs = 1000 * Number.parseFloat(field(fields, ADDED_FIELDS.time) ?? '');
   let test = latest.get(qualifiedName({ suite, name }));
-  if (code === STARTED || test?.status !== 'running')
-    tests.push((test = { suite, name, startMs: nowMs, status: 'running', ms: 0, stack: '' }));
+  if (code === STARTED || test?.status !== 'running') {
+    test = { suite, name, startMs: nowMs, status: 'running', ms: 0, stack: '' };
+    tests.push(test);
+  }
   latest.set(qualifiedName(test), test);
   if (code === STARTED) return undefined;
   test.status = ENDINGS.get(code) ?? 'failed';

@@ -1,11 +1,16 @@
 import { quote } from '../../../../../src/base/text.ts';
 import { qualifiedName, type Test } from '../../../../../src/testing/test.ts';
 
-/** Before Android 7, a whole command must fit into 4 KiB. */
+/** The longest list of tests in the argument `class`. Before Android 7, a whole command must fit into 4 KiB. */
 const CLASS_ARGUMENT_BYTES = 2000;
-/** Later, it must fit into one request of adb, which has at most 64 KiB. */
+/**
+ * The longest list of scenarios. Since Android 7, a command must fit into one request of adb, which has at most 64 KiB.
+ */
 const SCENARIOS_ARGUMENT_BYTES = 30_000;
-/** Commas and brackets have a meaning in `class`, which differs between versions of the runner. */
+/**
+ * A name that is safe in the argument `class`. The meaning of commas and brackets there differs between versions of the
+ * runner.
+ */
 const PLAIN_NAME = /^[^#,()[\]]+(?:#[^#,()[\]]+(?:\[\d+\])?)?$/;
 /** Cucumber splits its argument at these signs, and has no way to escape them. */
 const CUCUMBER_SEPARATOR = /[,#]/;
@@ -15,14 +20,20 @@ export type Selection =
   | { readonly kind: 'argument' | 'file'; readonly names: readonly string[] }
   | { readonly kind: 'everything' };
 
-/** @param whole the classes that run with all their tests, and which any further name would narrow */
+/**
+ * Selects tests with the argument `class` if their names fit into it, and otherwise with a file.
+ * @param whole the classes that run with all their tests. Their tests are not named, because that would narrow them.
+ */
 export function selectTests(tests: readonly Test[], whole: ReadonlySet<string>): Selection {
   const names = namesOf(tests, whole);
   const fits = bytesOf(names) <= CLASS_ARGUMENT_BYTES && names.every((name) => PLAIN_NAME.test(name));
   return { kind: fits ? 'argument' : 'file', names };
 }
 
-/** Cucumber reads no file of names. What its argument cannot express runs with its feature, or with all features. */
+/**
+ * Selects scenarios of Cucumber, which reads no file of names. A scenario that its argument cannot express runs with
+ * its whole feature, or else with all features.
+ */
 export function selectScenarios(tests: readonly Test[], whole: ReadonlySet<string>): Selection {
   const unnamable = tests.filter(({ name }) => CUCUMBER_SEPARATOR.test(name ?? ''));
   const names = namesOf(tests, whole.union(new Set(unnamable.map(({ suite }) => suite))));

@@ -8,9 +8,9 @@ const JUNIT3_PARENT = /^(?:junit\.framework\.TestCase|android\.test\.\w+)$/;
 /** The runner leaves out tests with these annotations without reporting them. */
 const DEPENDS_ON_DEVICE = /^android.*\.(?:SdkSuppress|RequiresDevice)$/;
 const NEVER_RUNS = /^(?:org\.junit\.Ignore|android.*\.Suppress)$/;
-/** An annotation that has this one names code that decides whether a test runs. */
+/** An annotation that is itself annotated with this one names code that decides whether a test runs. */
 const CUSTOM_FILTER = 'androidx.test.filters.CustomFilter';
-/** Other runners may add parameters to the names of methods. */
+/** The runners that report methods under their own names. Other runners may add parameters to the names. */
 const PLAIN_RUNNER = /\.(?:Android)?JUnit4(?:ClassRunner)?$/;
 const CUCUMBER_CLASS = /^(?:io\.)?cucumber\./;
 
@@ -24,7 +24,7 @@ export class TestClasses {
     this.#hasCucumber = classes.keys().some((name) => CUCUMBER_CLASS.test(name));
   }
 
-  /** The methods that a device might leave out of its list. */
+  /** Yields the test methods in the code, any of which a device might leave out of its list. */
   *testMethods(): Generator<Names, void> {
     for (const { name: suite, isAbstract } of this.#classes.values()) {
       if (isAbstract) continue;
@@ -57,14 +57,17 @@ export class TestClasses {
     return lineageOf(this.#classes, suite).some(({ runner }) => runner !== null && !PLAIN_RUNNER.test(runner));
   }
 
-  /** Whether the runner certainly finds the class by its name, so that only the class itself can keep it silent. */
+  /**
+   * Returns whether the runner certainly finds the class by its name. If no test of such a class is reported, the class
+   * has skipped itself.
+   */
   maySkipItself(suite: string): boolean {
     return annotatedMethods(this.#classes, suite)
       .values()
       .some((tags) => tags.includes(JUNIT4_TEST) || tags.includes(JUNIT5_CLASS_SETUP));
   }
 
-  /** Cucumber reports the name of a feature in the place of a class. */
+  /** Returns whether a suite is a feature of Cucumber, which reports the name of a feature instead of a class. */
   isFeature(suite: string): boolean {
     return this.#hasCucumber && !this.#classes.has(suite);
   }

@@ -1,6 +1,7 @@
 import { qualifiedName } from '../../../../../src/testing/test.ts';
 import type { ReportedTest } from './instrumentation-output.ts';
 
+/** The class and the name that identify a test in the runner's output. */
 export type Names = Pick<ReportedTest, 'suite' | 'name'>;
 
 /** `Object.toString` ends with a hash code, which differs between processes. */
@@ -10,6 +11,7 @@ export function withoutParameters(name: string): string {
   return name.replace(/[[(].*/s, '');
 }
 
+/** Returns the qualified name of a test's method, without parameters. */
 export function methodOf({ suite, name }: Names): string {
   return qualifiedName({ suite, name: withoutParameters(name) });
 }
@@ -38,20 +40,23 @@ export class ListedNames {
     return this.#bySuite.get(suite) ?? [];
   }
 
-  /** Gives a test its listed name, if only hash codes differ and no other listed name fits. */
+  /**
+   * Returns the test with its listed name, if the two differ only in hash codes and no other listed name fits.
+   * Otherwise returns it unchanged.
+   */
   rename(test: ReportedTest): ReportedTest {
     const [listed, ...others] = this.#withoutHashCodes.get(withoutHashCodes(test)) ?? [];
     return listed !== undefined && others.length === 0 ? { ...test, name: listed.name } : test;
   }
 
-  /** The listed tests from which a reported one differs only in its parameters. */
+  /** Returns the listed tests from which a reported test differs only in its parameters. */
   originsOf(reported: Names): readonly Names[] {
     return this.inSuite(reported.suite).filter((listed) => isVariantOf(reported, listed));
   }
 
   /**
-   * Finds the tests that a whole class has reported in the place of a listed one, as with random parameters.
-   * @returns none if they are fewer than the listed tests that they replace, because then one has not run
+   * Finds the tests that a whole class has reported instead of a listed one, as happens with random parameters.
+   * @returns no tests if they are fewer than the listed tests that they replace, because then one of those has not run
    */
   substitutesFor(test: Names, reported: readonly ReportedTest[]): readonly ReportedTest[] {
     const related = reported.filter((one) => one.suite === test.suite && isVariantOf(one, test));
@@ -62,7 +67,10 @@ export class ListedNames {
   }
 }
 
-/** JUnit 5 lists a parameterized test once, and appends the parameters to that name. */
+/**
+ * Returns whether a test differs from a listed one only in its parameters. JUnit 5 lists a parameterized test once, and
+ * appends the parameters to that name.
+ */
 function isVariantOf({ name }: Names, listed: Names): boolean {
   return withoutParameters(name) === withoutParameters(listed.name) || name.startsWith(`${listed.name} - `);
 }

@@ -28,9 +28,9 @@ import { ListedNames, methodOf, type Names, withoutParameters } from './test-nam
 
 /** What JUnit reports instead of the tests of a class that it cannot load. */
 const BROKEN_CLASS = 'initializationError';
-/** Because of these arguments, the runner leaves out tests without reporting them. */
+/** The instrumentation arguments that make the runner leave out tests without reporting them. */
 const FILTER_ARGUMENT = /^(?:class|testFile|annotation|not[A-Z]\w+|size|filter|package|tests_regex|numShards)$/;
-/** What a test gets from any service once Android has crashed. */
+/** The exception that a test gets from any service once Android has crashed. */
 const DEAD_SYSTEM = /\bandroid\.os\.DeadSystem(?:Runtime)?Exception\b/;
 const NO_DEVICE = 'its annotations exclude it on the devices of this run';
 const NOT_RUN = 'the instrumentation ended without running it';
@@ -43,11 +43,11 @@ type Outcome = Pick<ReportedTest, 'status' | 'ms' | 'stack' | 'capture'> &
   Pick<TestResult, 'isUnsuited' | 'isUncompleted' | 'needsSuite'>;
 
 /** An instrumentation that has ended. */
-interface Ending {
+interface EndedInstrumentation {
   readonly output: InstrumentationOutput;
-  /** The version and hardware of its device. */
+  /** The version and hardware of the device that ran it. */
   readonly device: string;
-  /** Android was down afterwards. */
+  /** Whether Android was down afterwards. */
   readonly hasSystemCrashed: boolean;
 }
 
@@ -57,7 +57,7 @@ export class TestPackage {
   readonly #classes: TestClasses;
   readonly #settings: AndroidSettings;
   #listed = new ListedNames([]);
-  /** The version and hardware of the device that has listed. */
+  /** The version and hardware of the device that listed the tests. */
   #listedOn = '';
 
   constructor(instrumentation: Instrumentation, classes: ReadonlyMap<string, DexClass>, settings: AndroidSettings) {
@@ -66,7 +66,10 @@ export class TestPackage {
     this.#settings = settings;
   }
 
-  /** @throws Rejection */
+  /**
+   * Returns the tests that the device has listed, together with those that only the code of the APK shows.
+   * @throws Rejection if the listing has failed
+   */
   async readList(step: StepResult): Promise<readonly Test[]> {
     const output = await this.#readOutput(step);
     const { tests, problem } = output;
@@ -90,7 +93,7 @@ export class TestPackage {
     return (hasScenarios ? selectScenarios : selectTests)(tests, this.#wholeClassesOf(tests));
   }
 
-  /** A test that the runner cannot select by its name runs with its whole class. */
+  /** Returns the classes that must run whole, because the runner cannot select one of these tests by its name. */
   #wholeClassesOf(tests: readonly Test[]): ReadonlySet<string> {
     return new Set(tests.filter((test) => test.runsWithSuite || this.#needsWholeClass(test)).map(({ suite }) => suite));
   }
@@ -112,18 +115,20 @@ export class TestPackage {
     const byName = new Map(tests.map((test) => [qualifiedName(test), test]));
     const whole = this.#wholeClassesOf(tests);
     let error: string | undefined;
-    for (const one of output.tests) {
-      const isListed = this.#listed.has(one);
-      const test = byName.get(qualifiedName(one)) ?? (isListed ? undefined : byName.get(methodOf(one)));
-      if (test !== undefined) record(test, one);
-      else if (
-        one.status === 'failed'
-          ? !isListed || one.name === BROKEN_CLASS
-          : one.status === 'skipped' && one.name === WHOLE_CLASS
-      ) {
-        const members = tests.filter(({ suite }) => suite === one.suite);
-        for (const member of whole.has(one.suite) ? this.#affectedBy(one, members) : members) record(member, one);
-        if (members.length === 0 && one.status === 'failed') error = `${qualifiedName(one)}: ${one.stack}`;
+    for (const reported of output.tests) {
+      const isListed = this.#listed.has(reported);
+      const test = byName.get(qualifiedName(reported)) ?? (isListed ? undefined : byName.get(methodOf(reported)));
+      const concernsClass =
+        reported.status === 'failed'
+          ? !isListed || reported.name === BROKEN_CLASS
+          : reported.status === 'skipped' && reported.name === WHOLE_CLASS;
+      if (test !== undefined) record(test, reported);
+      else if (concernsClass) {
+        const members = tests.filter(({ suite }) => suite === reported.suite);
+        const affected = whole.has(reported.suite) ? this.#affectedBy(reported, members) : members;
+        for (const member of affected) record(member, reported);
+        if (members.length === 0 && reported.status === 'failed')
+          error = `${qualifiedName(reported)}: ${reported.stack}`;
       }
     }
     if (hasEnded) {
@@ -142,33 +147,45 @@ export class TestPackage {
     };
   }
 
-  /** A whole class also runs tests of other batches. An unlisted name concerns all members only if its origin is unknown. */
+  /**
+   * Returns the tests of this batch that a result of their class applies to. A class that runs whole also runs tests of
+   * other batches, so an unlisted name applies to all `members` only if no listed test is its origin.
+   */
   #affectedBy(reported: ReportedTest, members: readonly Test[]): readonly Test[] {
     const isOfClass = reported.name === WHOLE_CLASS || reported.name === BROKEN_CLASS;
     const origins = isOfClass ? [] : this.#listed.originsOf(reported);
     return origins.length === 0 ? members : members.filter(({ name }) => origins.some((one) => one.name === name));
   }
 
-  /** Libraries skip the tests that lack the access to adb or to the emulator's console, which Marathon would run. */
+  /**
+   * Turns a failed assumption into a failure if the settings ask for access to the host. Libraries skip the tests that
+   * lack access to adb or to the emulator's console, whereas Marathon would run them.
+   */
   #checkAssumption(test: ReportedTest): ReportedTest {
     const isDoubtful = this.#settings.wantsHostAccess && test.status === 'skipped' && test.stack !== '';
     return isDoubtful ? { ...test, status: 'failed', stack: `${NO_HOST_ACCESS}\n${test.stack}` } : test;
   }
 
   /**
-   * A crash fails the last test that had started, or all if none had. Later ones get no outcome, and so run again.
-   * Those tests are only uncompleted, unless the app has crashed after one of them had started.
+   * Assigns the outcomes after a crash. The crash fails the last test that had started, or all tests if none had. Later
+   * tests get no outcome, and so run again. The failed tests count only as uncompleted, unless the app itself has
+   * crashed after a test had started.
    */
-  #concludeCrash(tests: readonly Test[], outcomes: Map<Test, Outcome>, { output, hasSystemCrashed }: Ending): void {
+  #concludeCrash(
+    tests: readonly Test[],
+    outcomes: Map<Test, Outcome>,
+    { output, hasSystemCrashed }: EndedInstrumentation,
+  ): void {
     const isUncompleted = hasSystemCrashed || output.isCutOff || output.tests.length === 0;
     const running = tests.filter((test) => outcomes.get(test)?.status === 'running');
-    const suspects = running.length > 0 ? running : outcomes.size > 0 ? [...outcomes.keys()].slice(-1) : tests;
+    const lastOrAll = outcomes.size > 0 ? [...outcomes.keys()].slice(-1) : tests;
+    const suspects = running.length > 0 ? running : lastOrAll;
     const crash = failure(`the instrumentation failed: ${output.problem}`, output);
     for (const test of suspects)
       if (outcomes.get(test)?.status !== 'failed')
         outcomes.set(test, { ...crash, ...(isUncompleted && { isUncompleted }) });
     for (const [test, outcome] of outcomes) {
-      // Such a test may have further parameters, which have not run.
+      // A test that is not listed may have further parameters, which have not run.
       if (outcome.status !== 'failed' && !this.#listed.has(test)) outcomes.delete(test);
       else if (isUncompleted && outcome.status === 'failed' && DEAD_SYSTEM.test(outcome.stack))
         outcomes.set(test, { ...outcome, isUncompleted });
@@ -176,7 +193,7 @@ export class TestPackage {
   }
 
   /** Gives each test an outcome after an instrumentation that has run to its end. */
-  #conclude(tests: readonly Test[], outcomes: Map<Test, Outcome>, ending: Ending): void {
+  #conclude(tests: readonly Test[], outcomes: Map<Test, Outcome>, ending: EndedInstrumentation): void {
     const { output } = ending;
     const whole = this.#wholeClassesOf(tests);
     for (const test of tests) {
@@ -199,8 +216,8 @@ export class TestPackage {
   }
 
   /**
-   * How many tests the runner may announce without reporting them. A class skips itself only after the announcement,
-   * and JUnitParams also announces the tests of a class that are not selected.
+   * Returns how many tests the runner may announce without reporting them. A class skips itself only after the
+   * announcement, and JUnitParams also announces the tests of a class that are not selected.
    */
   #countNotExpected(tests: readonly Test[], whole: ReadonlySet<string>, output: InstrumentationOutput): number {
     let count = 0;
@@ -212,14 +229,18 @@ export class TestPackage {
     return count;
   }
 
-  /** The runner also says nothing about a name that it does not understand. In doubt, the whole class must decide. */
-  #absentByName(test: Test, ending: Ending): Outcome {
+  /**
+   * Returns the outcome of a test that was selected by its name but not reported. The runner also says nothing about a
+   * name that it does not understand, so in doubt the test runs again with its whole class.
+   */
+  #absentByName(test: Test, ending: EndedInstrumentation): Outcome {
     const isMethod = test.tags?.includes(JUNIT4_TEST) === true && !this.#classes.hasCustomRunner(test.suite);
     const excluded = isMethod || !this.#listed.has(test) ? this.#exclusionOf(test, ending) : null;
     return excluded ?? { ...failure(NOT_RUN, ending.output), needsSuite: true };
   }
 
-  #absentFromClass(test: Test, ending: Ending): Outcome {
+  /** Returns the outcome of a test that was not reported although its whole class was selected. */
+  #absentFromClass(test: Test, ending: EndedInstrumentation): Outcome {
     const { output } = ending;
     const substitutes = this.#listed.substitutesFor({ suite: test.suite, name: test.name ?? '' }, output.tests);
     const worst = substitutes.reduce<Outcome | undefined>(worseOf, undefined);
@@ -239,8 +260,10 @@ export class TestPackage {
     return this.#settings.wantsHostAccess ? failure(`${NO_HOST_ACCESS}\n${SILENT_CLASS}`, output) : skip(SILENT_CLASS);
   }
 
-  /** @returns null unless an annotation or an argument explains why the runner has left out the test */
-  #exclusionOf(test: Test, { device }: Ending): Outcome | null {
+  /**
+   * Returns a skip if an annotation or an argument explains why the runner has left out the test, and otherwise null.
+   */
+  #exclusionOf(test: Test, { device }: EndedInstrumentation): Outcome | null {
     const isListed = this.#listed.has(test);
     // A custom filter may also depend on the state of a device.
     const suitsDevice = isListed && device === this.#listedOn && !this.#classes.hasCustomFilter(test);
@@ -250,7 +273,10 @@ export class TestPackage {
       : null;
   }
 
-  /** A device does not list the classes that it cannot load, nor the tests that are meant for other devices. */
+  /**
+   * Returns the test methods that are missing from a device's list. A device lists neither the classes that it cannot
+   * load nor the tests that are meant for other devices.
+   */
   #unlisted(listed: readonly Names[]): Iterable<Names> {
     const known = new Set([...listed.map(qualifiedName), ...listed.map(methodOf)]);
     return this.#classes.testMethods().filter((one) => !known.has(qualifiedName(one)));
@@ -282,7 +308,10 @@ export class TestPackage {
   }
 }
 
-/** @param excused how many of the announced tests need not be reported */
+/**
+ * Returns a message if the runner has reported fewer tests than it announced, and otherwise null.
+ * @param excused how many of the announced tests need not be reported
+ */
 function shortfallOf({ tests, announced }: InstrumentationOutput, excused = 0): string | null {
   const ended = tests.filter(({ status }) => status !== 'running').length;
   return ended + excused < announced ? `the runner announced ${announced} tests, but reported ${ended}` : null;
@@ -304,7 +333,10 @@ function hasFilter(args: InstrumentationArgs = {}): boolean {
   return Object.keys(args).some((key) => FILTER_ARGUMENT.test(key));
 }
 
-/** A name is reported twice if two parameters look alike, or if the app crashes after that test. */
+/**
+ * Returns the worse of two outcomes of one test. A name is reported twice if two parameters look alike, or if the app
+ * crashes after that test.
+ */
 function worseOf(earlier: Outcome | undefined, later: Outcome): Outcome {
   const rank = ({ status }: Outcome): number => ['skipped', 'passed', 'running', 'failed'].indexOf(status);
   return earlier !== undefined && rank(earlier) >= rank(later) ? earlier : later;
@@ -327,7 +359,10 @@ function resultEntry(
   return [[id, { ms, cases, ...flags }]];
 }
 
-/** A device without a display, or with a secure window, gives an empty screenshot. */
+/**
+ * Returns the captured files that are not empty. A device without a display, or with a secure window, gives an empty
+ * screenshot.
+ */
 function attachmentsIn(capture: string, { folder }: StepResult): readonly Attachment[] {
   return Object.values(CAPTURED)
     .filter((name) => statSync(join(folder, posix.basename(capture), name), { throwIfNoEntry: false })?.size)

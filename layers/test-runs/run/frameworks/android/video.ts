@@ -29,12 +29,15 @@ const DEFAULT_BIT_RATE = 20_000_000;
 const STOP_CHECKS = 50;
 const STOP_PAUSE_SECONDS = 0.2;
 
-/** After a restart of the device, the number may belong to another process. */
+/**
+ * Defines `signal_recorder`. It checks the name of the process, because after a restart of the device the pid may
+ * belong to another one.
+ */
 const SIGNAL = `signal_recorder() { read pid <${FILES.pid} && grep -q screenrecord /proc/$pid/cmdline && kill -$1 $pid; }`;
 
 /**
- * `screenrecord` writes the index of its file after SIGINT. The signal is repeated, because the program may not have
- * installed its handler yet. Before and after that handler, a process in the background ignores the signal.
+ * Stops the recorder. `screenrecord` writes the index of its file after SIGINT. The signal is repeated, because the
+ * program may not have installed its handler yet, and a background process without that handler ignores SIGINT.
  */
 const STOP = `${SIGNAL}; rm -f ${FILES.wanted}; checks=0
 while [ -e ${FILES.busy} ] && [ $((checks += 1)) -le ${STOP_CHECKS} ]; do signal_recorder 2; sleep ${STOP_PAUSE_SECONDS}; done
@@ -43,7 +46,7 @@ if [ -e ${FILES.busy} ]; then signal_recorder 9; echo 'screenrecord did not stop
 /** A command for a device that ends the recording and removes its files. */
 export const DISCARD_VIDEO = `{ ${STOP}; rm -f ${PREFIX}.*; } >/dev/null 2>&1`;
 
-/** A command for a device that returns at once. */
+/** Returns a command for a device that starts the recording in the background and ends at once. */
 export function startVideo(video: VideoSettings): string {
   const { options, parts } = planOf(video);
   const file = `${PREFIX}.$part.mp4`;
@@ -83,7 +86,10 @@ ask ${quote(DISCARD_VIDEO)} >/dev/null
 [ $part -gt 0 ] || problem=\${problem:-the device has recorded nothing}
 [ -z "$problem" ] || { printf %s "$problem" | tr '\\n' ' '; exit 1; }`;
 
-/** The number and length of the parts keep the video near `testVideoBytes` on the device. */
+/**
+ * Returns the options of `screenrecord` and the most parts to record. The number and length of the parts keep the video
+ * near `testVideoBytes` on the device.
+ */
 function planOf({ width, height, bitsPerSecond, partSeconds }: VideoSettings): { options: string; parts: number } {
   const bitRate = Math.min(bitsPerSecond || DEFAULT_BIT_RATE, HIGHEST_BIT_RATE);
   const totalSeconds = Math.floor((8 * LIMITS.testVideoBytes) / bitRate);

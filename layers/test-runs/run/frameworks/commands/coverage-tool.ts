@@ -13,11 +13,14 @@ const STARTUP_MS = 500;
 /** The file in which the plugin saves the data of a batch. */
 const DATA = 'final-tool.json';
 
-/** All other flags have a value. */
+/** The flags of c8 and nyc that need no value. All other flags have one. */
 const SWITCH =
   /^-([as]|-(no-.*|100|all|cache|check-coverage|clean|instrument|merge-async|per-file|silent|skip-full|source-map))$/;
 const SETTINGS = 'package.json .c8rc .c8rc.json .nycrc .nycrc.json .nycrc.yml .nycrc.yaml nyc.config.js nyc.config.cjs';
-/** Batches do not save the coverage of dependencies, and that of our plugins must not count. */
+/**
+ * The settings that make the tool count files outside of the project's own code. Batches do not save the coverage of
+ * dependencies, and that of our plugins must not count.
+ */
 const COUNTS_OTHER_FILES = /allow-?external|exclude-?node-?modules|!\S*node_modules/i;
 
 const CHECKS: Flags = { '--100': 0, '--checkCoverage': 0 };
@@ -46,18 +49,19 @@ node "$QUORATE_TEST_IN/coverage-tool" save || exit
 exit $code`;
 
 /**
- * A framework behind c8 or nyc. The tool measures each batch without thresholds. At the end it runs with the user's
- * flags on the data of all batches. Null: the command uses neither. @throws NotDivided
+ * Detects a framework behind c8 or nyc, and returns null if the command uses neither. The tool measures each batch
+ * without thresholds. At the end it runs with the user's flags on the data of all batches.
+ * @throws NotDivided if the command cannot be divided
  */
 export async function detectCoverageTool(request: FrameworkRequest, detect: Detect): Promise<Framework | null> {
   const found = findProgram(request.command, /^(c8|nyc)(\.js)?$/);
   if (found === null) return null;
   const name = basename(found.program.at(-1) ?? '', '.js');
-  const at = startOfCommand(found.args);
-  const flags = found.args.slice(0, at).filter((word) => word !== '--');
+  const commandStart = startOfCommand(found.args);
+  const flags = found.args.slice(0, commandStart).filter((word) => word !== '--');
   // These commands read the data of earlier tests.
-  if (/^(report|check-coverage|merge|instrument)$/.test(found.args[at] ?? '')) return null;
-  const framework = await detect({ ...request, command: found.args.slice(at) });
+  if (/^(report|check-coverage|merge|instrument)$/.test(found.args[commandStart] ?? '')) return null;
+  const framework = await detect({ ...request, command: found.args.slice(commandStart) });
   if (framework === null || !JAVASCRIPT_FRAMEWORK.test(framework.name) || found.program.includes('npm'))
     throw new NotDivided(`${name} is not directly before a framework that can be divided`);
   const files = [...SETTINGS.split(' '), lastFlagValue(flags, /^(-c|--config|--nycrc-path)$/) ?? ''];
@@ -66,7 +70,7 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
   const tool = (words: readonly string[]): string => `${SET_PATH}\n${shellWords([...found.program, ...words])}`;
   const measured = (step: Step, after = ''): Step => ({
     script: `${tool(withoutFlags(flags, REPLACED))} ${IN_BATCH} sh "$QUORATE_TEST_IN/measured"\n${after}`,
-    // The step moves the files that end with .cjs.
+    // The plugin's name has no extension here, because the measured step moves all files that end with .cjs.
     files: { ...step.files, measured: step.script, 'coverage-tool': PLUGIN },
   });
   const restore = `node "$QUORATE_TEST_IN/coverage-tool.cjs" ${name}`;
@@ -95,6 +99,7 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
   };
 }
 
+/** Returns the index of the first argument after the flags of c8 or nyc. */
 function startOfCommand(args: readonly string[]): number {
   let at = 0;
   for (let word = args[at]; word?.startsWith('-'); word = args[at]) {

@@ -10,12 +10,15 @@ import { scriptFramework } from './script.ts';
 import { detectTox } from './tox.ts';
 import { orWhole, undivided } from './whole-command.ts';
 
-/** The values of these variables on a worker would mislead the programs that detection starts on this machine. */
+/**
+ * The variables that describe a machine. Their values on a worker would mislead the programs that detection starts on
+ * this machine.
+ */
 const OF_MACHINE = /^(PATH|HOME|TMPDIR|XDG_\w+|(DY)?LD_\w+)$/;
 
 /**
- * Any command: one that names a framework, or else a script.
- * @param detect knows the frameworks
+ * Returns the framework for any command: the framework that the command names, or else one that runs it as a script.
+ * @param detect detects the frameworks themselves
  */
 export async function detectCommand(request: FrameworkRequest, detect: Detect): Promise<Framework> {
   const detectAny: Detect = async (inner) => {
@@ -37,7 +40,10 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
   return scriptFramework(request, detectStart);
 }
 
-/** In `yarn jest` or `uv run make pytest`, the name of a framework may be that of a script or a target. */
+/**
+ * Returns whether the command runs a script of a package or a target of make. In `yarn jest` or `uv run make pytest`,
+ * the name of a framework may be that of such a script or target.
+ */
 function runsScripts(command: readonly string[]): boolean {
   const found = findProgram(command, /^(p?npm|yarn|g?make)$/);
   return found !== null && found.args[0] !== 'exec';

@@ -7,28 +7,31 @@ import { joinResults } from '../common/transcript.ts';
 import { joinSteps, resultOfSubStep, type SubStep } from './sub-steps.ts';
 import { ASKS_FOR_UPDATE, readWhole, runWhole, testOfCommand } from './whole-command.ts';
 
-/** tox or nox. */
+/** A tool that runs commands in several Python environments: tox or nox. */
 export interface EnvironmentTool {
   readonly name: string;
-  /** What it calls an environment. */
+  /** The tool's word for an environment. */
   readonly term: string;
-  /** Prints the environments. */
+  /** The command that prints the environments. */
   readonly list: readonly string[];
-  /** In the order in which they run. Those of one unit need the files of each other. */
+  /** Returns the environments in the order in which they run. The environments of one unit need each other's files. */
   readList(lines: readonly string[]): readonly { readonly name: string; readonly unit?: string }[];
-  /** Runs the environments that these flags select. */
+  /** Returns the command that runs the environments that these flags select. */
   run(...selecting: string[]): readonly string[];
   /** A script that follows each environment and decides the exit code of its step. */
   readonly after?: string;
-  /** Why the tool has skipped the environment, if this line of its output says so. */
+  /** Returns why the tool has skipped the environment, if this line of its output says so. */
   skipReason(line: string, name: string, exitCode: number | null): string | undefined;
   readonly conclude?: NonNullable<Framework['conclude']>;
 }
 
-/** Each environment is one test, so it is created once, and all its commands run as the tool runs them. */
+/**
+ * Returns a framework in which each environment is one test. An environment is thus created only once, and all its
+ * commands run as the tool runs them.
+ */
 export function environmentsFramework(request: FrameworkRequest, tool: EnvironmentTool): Framework {
   const { name, term, list, after = '', conclude } = tool;
-  // The output of several environments would be interleaved.
+  // The output is shown only for a single environment, because that of several would be interleaved.
   let isSingle = false;
   const runOne = ({ id }: Test, key: number): SubStep => {
     const step = runWhole({ id, script: shellWords(tool.run('-e', id)) }, 'python');
@@ -77,7 +80,7 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
   };
 }
 
-/** Whether these commands use or remove the coverage data that other environments write. */
+/** Returns whether these commands use or remove the coverage data that other environments write. */
 export function sharesCoverage(commands: string): boolean {
   const uses = (names: string): boolean => new RegExp(String.raw`\bcoverage\W+(${names})\b`).test(commands);
   const measures = uses('run') || /--cov\b/.test(commands);
@@ -89,8 +92,10 @@ export function sharesCoverage(commands: string): boolean {
 }
 
 /**
- * Divides the arguments of a tool by its flags. @throws NotDivided if it has others
+ * Sorts the arguments of a tool into the flags that select environments, the flags that are kept, and what follows
+ * `--`.
  * @param flags patterns for a flag with its values, each word followed by a null byte
+ * @throws NotDivided if an argument matches no pattern
  */
 export function sortArguments(
   args: readonly string[],
@@ -109,7 +114,7 @@ export function sortArguments(
   return { ...sorted, positional: args.slice(end) };
 }
 
-/** A pattern for `sortArguments`. In the alternatives, a space separates words and `V` is a value. */
+/** Builds a pattern for `sortArguments`. In the alternatives, a space separates words and `V` is a value. */
 export function flagsOf(...alternatives: string[]): RegExp {
   const source = alternatives.join('|').replaceAll(' ', '\\0').replaceAll('V', '[^-\\0][^\\0]*');
   return new RegExp(`^(?:${source})\\0`);

@@ -4,7 +4,10 @@ import { quote } from '../../../../../src/base/text.ts';
 import type { Launcher } from '../../project/launched-environment.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 
-/** The arguments that print the environment without creating it. Null: it is no virtual environment. */
+/**
+ * For each launcher, the arguments that print the path of its environment without creating it. They are null if the
+ * launcher's environments are not virtual environments.
+ */
 const QUESTIONS: Readonly<Record<string, string | null>> = {
   poetry: 'env info --path',
   pipenv: '--venv',
@@ -15,10 +18,13 @@ const QUESTIONS: Readonly<Record<string, string | null>> = {
 };
 const LOCK_FILES = { poetry: 'poetry.lock', pipenv: 'Pipfile.lock', pdm: 'pdm.lock' };
 const LAUNCHER = new RegExp(`^(?:${[...Object.keys(QUESTIONS), 'hatch'].join('|')})$`);
-/** A matrix has several environments, and none of them can stand for the others. */
+/**
+ * A filter that prints its input only if that is a single line. A matrix has several environments, and none of them can
+ * stand for the others.
+ */
 const ONLY_LINE = `awk '{ line = $0 } END { if (NR == 1) print line }'`;
 
-/** The program that chooses the Python environment of a command, if there is one. */
+/** Returns the program that chooses the Python environment of a command, if there is one. */
 export function findLaunchers(command: readonly string[], folder: string): readonly Launcher[] {
   const found = findProgram(command, LAUNCHER);
   if (found === null) return [];
@@ -26,7 +32,7 @@ export function findLaunchers(command: readonly string[], folder: string): reado
   // Options before `run` may choose another project.
   const options = found.args.slice(0, Math.max(found.args.indexOf('run'), 0));
   const isRun = found.args[0] === 'run' || options[0]?.startsWith('-') === true;
-  // Such a name can also be an argument, as in `python manage.py test poetry`.
+  // The name of a launcher can also be an argument, as in `python manage.py test poetry`.
   if (!isRun && found.program.length > 1) return [];
   const start = shellWords([...found.program, ...(isRun ? options : [])]);
   if (name === 'hatch') {
@@ -38,7 +44,7 @@ export function findLaunchers(command: readonly string[], folder: string): reado
   return [{ name, folder, question: question && `${start} ${question}` }];
 }
 
-/** The launchers that a script may use, as the lock files in its folder and in the subfolders show. */
+/** Returns the launchers that a script may use, judging by the lock files in its folder, or else in the subfolders. */
 export function findLaunchersOfProject(folder: string): readonly Launcher[] {
   const inFolders = (pattern: string): readonly Launcher[] =>
     Object.entries(LOCK_FILES).flatMap(([name, file]) =>
@@ -50,7 +56,7 @@ export function findLaunchersOfProject(folder: string): readonly Launcher[] {
   return own.length > 0 ? own : inFolders('*');
 }
 
-/** The name of the environment of `hatch OPTIONS run ARGS`, as a word for a shell. */
+/** Returns the name of the environment of `hatch OPTIONS run ARGS`, as a word for a shell. */
 function environmentOfHatch(options: readonly string[], args: readonly string[]): string {
   // Arguments that begin with a sign select from a matrix.
   const prefix = /^([^:]+):/.exec(args.find((word) => !/^[+-]/.test(word)) ?? '');

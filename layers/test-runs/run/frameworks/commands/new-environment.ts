@@ -4,15 +4,15 @@ import { quote } from '../../../../../src/base/text.ts';
 import type { Framework } from '../common/framework.ts';
 
 /**
- * sitecustomize.py leaves this file if a framework starts behind a virtual environment that its step has created. If the
- * framework runs outside of that environment, the file names its interpreter.
+ * The file that sitecustomize.py leaves if a framework starts behind a virtual environment that its step has created.
+ * If the framework runs outside of that environment, the file names the framework's interpreter.
  */
 const MARK = 'new-environment';
 const NOTICE =
   'the command creates a new virtual environment on each worker, which may lack packages that yours has; to use yours, activate it and start the framework directly';
 const OUTSIDE = 'that environment lacks the framework, so the tests run with';
 
-/** For the end of a command that runs whole, whose output the user sees. */
+/** A script that prints the notices at the end of a command that runs whole, whose output the user sees. */
 export const PRINT_NEW_ENVIRONMENT = `quorate_mark=$QUORATE_TEST_OUT/${MARK}
 [ ! -f "$quorate_mark" ] || echo ${quote(`quorate: ${NOTICE}`)}
 [ ! -s "$quorate_mark" ] || echo "quorate: ${OUTSIDE} $(cat "$quorate_mark")"`;

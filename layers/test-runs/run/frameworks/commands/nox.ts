@@ -18,7 +18,10 @@ const FLAGS = {
 };
 const Sessions = z.array(z.object({ session: z.string() }));
 
-/** Null: it is another command. @throws NotDivided */
+/**
+ * Returns the framework for a command of nox, or null for any other command.
+ * @throws NotDivided if the sessions cannot be divided
+ */
 export function detectNox(request: FrameworkRequest): Framework | null {
   const found = findProgram(request.command, /^nox$/);
   if (found === null) return null;

@@ -14,7 +14,7 @@ const ENVIRONMENTS = ['venv', '.venv', 'env'];
 
 const Manifest = z.object({ scripts: z.record(z.string(), z.unknown()) });
 
-/** A command that runs as it is, while the frameworks that it starts are divided. */
+/** Returns the framework for a command that runs unchanged, while the frameworks that it starts are divided. */
 export function scriptFramework(request: FrameworkRequest, detect: Script['detect']): Framework {
   const { command, folder } = request;
   const id = commandText(command);
@@ -31,7 +31,10 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   return existsSync(join(folder, 'CMakeLists.txt')) ? expectingOwnBuilds(framework, request) : framework;
 }
 
-/** The texts that the command is likely to run. They decide what is uploaded and returned, but not what is divided. */
+/**
+ * Returns the texts that the command is likely to run. They decide what is uploaded and returned, but not what is
+ * divided.
+ */
 function sourcesOf({ command, folder }: FrameworkRequest): readonly string[] {
   if (findProgram(command, /^g?make$/) !== null) return [textOfFiles(folder, MAKEFILES)];
   if (findProgram(command, /^(p?npm|yarn)$/) === null) return [];

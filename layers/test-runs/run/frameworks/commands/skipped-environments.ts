@@ -9,7 +9,10 @@ const SKIPS = [
 ];
 const REASON = "the worker lacks the environment's interpreter, or is of another platform";
 
-/** tox and nox pass without an environment that they cannot create. Each becomes a skipped case, so the user sees it. */
+/**
+ * Returns a skipped case for each environment that tox or nox could not create. Both tools pass without such an
+ * environment, so the user would otherwise not see it.
+ */
 export async function readSkippedEnvironments(
   output: AsyncIterable<string>,
   suite: string,

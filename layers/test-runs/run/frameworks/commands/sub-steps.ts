@@ -4,13 +4,13 @@ import { quote } from '../../../../../src/base/text.ts';
 import type { Step, StepResult } from '../common/framework.ts';
 import { readExitCode } from '../common/step-files.ts';
 
-/** A step inside of another one. It has the subfolders `part-KEY` of the folders of that step. */
+/** A step inside of another one. Its folders are the subfolders `part-KEY` of the outer step's folders. */
 export interface SubStep {
   readonly key: number;
   readonly step: Step;
 }
 
-/** Runs all steps, also after a failure, and ends with the first exit code that is not 0. */
+/** Returns a step that runs all the steps, even after a failure, and ends with the first exit code that is not 0. */
 export function joinSteps(steps: readonly SubStep[]): Step {
   const files = steps.flatMap(({ key, step }) =>
     Object.entries(step.files ?? {}).map(([name, text]) => [`${key}-${name}`, text] as const),
@@ -20,7 +20,7 @@ export function joinSteps(steps: readonly SubStep[]): Step {
   return { script, files: Object.fromEntries(files), ...(writesReports && { writesReports }) };
 }
 
-/** Null: it has not started. */
+/** Returns the result of one of the joined steps, or null if that step has not started. */
 export async function resultOfSubStep(result: StepResult, key: number): Promise<StepResult | null> {
   if (!existsSync(join(result.folder, `part-${key}.exit`))) return null;
   const exitCode = await readExitCode(result, `part-${key}`);

@@ -14,7 +14,10 @@ const FLAGS = {
   dropped: flagsOf('(-p|--parallel)([ =]?(auto|all|\\d+))?', '--parallel-(no-spinner|live)', '-(o|q+)'),
 };
 const SKIPPED = String.raw`: SKIP \(`;
-/** tox fails if it skips all of its environments. That is for `conclude` to decide, because each step has only one. */
+/**
+ * A script that records whether tox skipped the environment, and passes if so. tox fails if it skips all of its
+ * environments, but each step has only one, so `conclude` decides that for the whole run.
+ */
 const NOTE_SKIP = `if grep -Eq '^ +[^ ]+${SKIPPED}' "$QUORATE_TEST_OUT/command.log"; then quorate_code=0; echo skipped; else echo ran; fi >"$QUORATE_TEST_OUT/final"`;
 
 interface Environment {
@@ -23,11 +26,15 @@ interface Environment {
   readonly commands: string;
 }
 
-/** tox 4. Null: it is another command. @throws NotDivided */
+/**
+ * Returns the framework for a command of tox 4, or null for any other command.
+ * @throws NotDivided if the environments cannot be divided
+ */
 export function detectTox(request: FrameworkRequest): Framework | null {
   const found = findProgram(request.command, /^tox$/);
   if (found === null) return null;
-  const args = sortArguments(found.args.slice(/^(r|run|p|run-parallel)$/.test(found.args[0] ?? '') ? 1 : 0), FLAGS);
+  const hasSubcommand = /^(r|run|p|run-parallel)$/.test(found.args[0] ?? '');
+  const args = sortArguments(found.args.slice(hasSubcommand ? 1 : 0), FLAGS);
   const tox = (mode: string, selecting: readonly string[]): readonly string[] =>
     found.program.concat(mode, '--colored', 'no', args.kept, selecting, args.positional);
   const keys = ['-k', 'depends', 'commands_pre', 'commands', 'commands_post'];
@@ -49,7 +56,7 @@ export function detectTox(request: FrameworkRequest): Framework | null {
   });
 }
 
-/** The output of `tox config`. Environments that build packages have none of the keys. */
+/** Parses the output of `tox config`. The environments that build packages have none of the keys, and are left out. */
 function environmentsIn(lines: readonly string[]): readonly Environment[] {
   return lines
     .join('\n')
@@ -62,13 +69,16 @@ function environmentsIn(lines: readonly string[]): readonly Environment[] {
     });
 }
 
-/** Environments that `depends` connects are a unit, in which each follows those that it depends on. */
+/**
+ * Groups the environments that `depends` connects into units, and orders each environment after those that it depends
+ * on.
+ */
 function inUnits(all: readonly Environment[]): readonly { readonly name: string; readonly unit: string }[] {
   const needs = (one: Environment): readonly Environment[] =>
     all.filter((other) => other !== one && one.depends.some((pattern) => matchesName(other.name, pattern)));
   const units = new Map(all.map((one) => [one, one.name]));
   for (const one of all) {
-    // Without `depends`, only the order of the list shows which environments it needs.
+    // An environment that shares coverage but has no `depends` relies on the order of the list, so it joins all others.
     const isImplicit = one.depends.length === 0 && sharesCoverage(one.commands);
     const joined = new Set((isImplicit ? all : needs(one)).map((other) => units.get(other)));
     const own = units.get(one) ?? one.name;
@@ -84,7 +94,7 @@ function inUnits(all: readonly Environment[]): readonly { readonly name: string;
   return Array.from(ordered, (one) => ({ name: one.name, unit: units.get(one) ?? one.name }));
 }
 
-/** A star in the pattern stands for any text. */
+/** Returns whether a name matches a pattern in which a star stands for any text. */
 function matchesName(name: string, pattern: string): boolean {
   const literals = pattern.split('*').map((part) => RegExp.escape(part));
   return new RegExp(`^${literals.join('.*')}$`).test(name);

@@ -15,23 +15,26 @@ import { observePython } from '../python.ts';
 import { PRINT_NEW_ENVIRONMENT } from './new-environment.ts';
 import { readSkippedEnvironments } from './skipped-environments.ts';
 
+/** Matches a command that asks its framework to update snapshots. */
 export const ASKS_FOR_UPDATE =
   /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
-/** Such a default would not apply once the observer has set the variable. */
+/** Matches a script that gives PYTHONPATH a default, which would not apply once the observer has set the variable. */
 const DEFAULT_PYTHONPATH = /PYTHONPATH\s*\?=|\{PYTHONPATH:?[-=][^}]/;
 const DEFAULT_OPTIONS = /NODE_OPTIONS\s*\?=|\{NODE_OPTIONS:?[-=][^}]/;
 const FAILS_ON_FLAKY = /--fail-on-flaky-tests|failOnFlakyTests(?!:\s*false)/;
 const PLAYWRIGHT_FILES = ['ts', 'js', 'mts', 'mjs', 'cts', 'cjs'].map((ending) => `playwright.config.${ending}`);
 
+/** The message of a failed case in a command that has passed nevertheless. */
 export const IGNORED_FAILURE = 'it failed, but the command ignores that';
 
+/** A command that runs unchanged on one worker. */
 export interface WholeCommand {
   /** The id of its test. */
   readonly id: string;
   readonly script: string;
-  /** All that is known of what it runs, such as the text of a script or a Makefile. */
+  /** All that is known about what the command runs, such as the text of a script or a Makefile. */
   readonly source: string;
-  /** Where it runs on this machine. */
+  /** The folder of the command on this machine. */
   readonly folder: string;
 }
 
@@ -39,7 +42,10 @@ export function wholeNotice(id: string, reason: string): string {
   return `\`${id}\` runs as one test on one worker, because ${reason}`;
 }
 
-/** A command that runs unchanged as one test. @param reason null if that is not certain yet */
+/**
+ * Returns the framework for a command that runs unchanged as one test.
+ * @param reason why the command is not divided, or null if it is not certain yet that it runs whole
+ */
 export function wholeCommand(command: WholeCommand, reason: string | null, observer?: Observer): Framework {
   const test = testOfCommand(command.id);
   return {
@@ -70,7 +76,7 @@ export function wholeCommand(command: WholeCommand, reason: string | null, obser
   };
 }
 
-/** The command of a framework that cannot divide it. */
+/** Returns the framework that runs a command whole, after the command's own framework has refused to divide it. */
 export function undivided(request: FrameworkRequest, { message, observer }: NotDivided): Framework {
   const { command, folder } = request;
   const id = commandText(command);
@@ -80,7 +86,7 @@ export function undivided(request: FrameworkRequest, { message, observer }: NotD
   return { ...whole, run: () => ({ ...runWhole({ id, script }, 'output'), files }) };
 }
 
-/** Neither the function that it returns nor its frameworks throw NotDivided: they run the command whole instead. */
+/** Wraps `detect`, so that neither it nor its frameworks throw NotDivided. They run the command whole instead. */
 export function orWhole(detect: Detect): Detect {
   return async (request) => {
     try {
@@ -118,12 +124,15 @@ export function testOfCommand(id: string): Test {
   return { id, suite: id, name: null, group: id };
 }
 
-/** Of those that exist. */
+/** Returns the joined texts of those of the files that exist. */
 export function textOfFiles(folder: string, names: readonly string[]): string {
   return names.map((name) => readTextOrEmpty(join(folder, name))).join('\n');
 }
 
-/** Leaves the files `command.*`. A daemon that keeps the output open does not delay the end. */
+/**
+ * Returns the step that runs a command whole, and leaves the files `command.*`. A daemon that keeps the output open
+ * does not hold up the end of the step.
+ */
 export function runWhole({ id, script }: Pick<WholeCommand, 'id' | 'script'>, observed: 'python' | 'output'): Step {
   const observer = observed === 'python' ? observePython(id) : { script: '', files: {} };
   return {
@@ -150,8 +159,9 @@ exit $quorate_code`,
 }
 
 /**
- * Only the exit code decides. A failure always has a case of its own, because the command may have stopped at a failed
- * case: neither the quarantine of that case nor its success in another attempt shows that the rest passes.
+ * Reads the result of a command that ran whole. Only the exit code decides. A failure always has a case of its own,
+ * because the command may have stopped at a failed case: neither the quarantine of that case nor its success in another
+ * attempt shows that the rest passes.
  */
 export async function readWhole(test: Test, result: StepResult, observer?: Observer): Promise<BatchResults> {
   const exitCode = await readExitCode(result, 'command');
@@ -168,10 +178,11 @@ export async function readWhole(test: Test, result: StepResult, observer?: Obser
   const withOutput = (one: CaseResult): CaseResult =>
     isFailed(one) ? { ...one, output: one.output || result.output } : one;
   const summary: CaseResult[] = result.omitsSummary ? [] : [{ ...own, status: 'failed', ...failure }];
-  const cases = exitCode === 0 ? reported.map(excused) : [...reported.map(withOutput), ...summary];
+  const cases = exitCode === 0 ? reported.map(skipIfFailed) : [...reported.map(withOutput), ...summary];
   return { results: new Map([[test.id, { ms, cases: cases.length > 0 ? cases : [{ ...own, status: 'passed' }] }]]) };
 }
 
+/** Returns the cases that a plugin has reported, or else those that can be recognized in the command's output. */
 async function reportedCases(test: Test, result: StepResult): Promise<readonly CaseResult[]> {
   const observed = (await readResults([test], result)).results.get(test.id)?.cases ?? [];
   if (observed.length > 0) return observed;
@@ -182,7 +193,7 @@ async function reportedCases(test: Test, result: StepResult): Promise<readonly C
   return printed.map((one) => ({ ...one, suite: one.suite || test.suite, selector: [] }));
 }
 
-function excused(one: CaseResult): CaseResult {
+function skipIfFailed(one: CaseResult): CaseResult {
   return isFailed(one) ? { ...one, status: 'skipped', message: IGNORED_FAILURE } : one;
 }
 

@@ -21,29 +21,38 @@ import type { TestPatterns } from '../../settings/settings.ts';
  */
 export interface Step {
   readonly script: string;
-  /** Text by the name of the file. */
+  /** The text of each file in `$QUORATE_TEST_IN`, by its name. */
   readonly files?: Readonly<Record<string, string>>;
-  /** For `run`: the user sees what it prints as it happens. */
+  /** Whether the user sees the output as it is printed. This applies only to the steps of `run`. */
   readonly showsOutput?: true;
-  /** For `conclude` and `report`: the files that it writes in the project are reports of the whole run. */
+  /**
+   * Whether the files that the step writes in the project are reports of the whole run. This applies only to the steps
+   * of `conclude` and `report`.
+   */
   readonly writesReports?: true;
 }
 
 /** The text files named `final*` that one batch has left in `$QUORATE_TEST_OUT`, by their names. */
 export type FinalPart = Readonly<Record<string, string>>;
-/** The beginning of the names of such files that only reports need. If they are too large, the run goes on without. */
+/**
+ * The prefix of the names of the final files that only reports need. If they are too large, the run goes on without
+ * them.
+ */
 export const FINAL_REPORT = 'final-report';
 
+/** What a step has produced so far. */
 export interface StepResult {
-  /** Null: it was stopped, or is still running. */
+  /** The exit code, or null if the step was stopped or is still running. */
   readonly exitCode: number | null;
-  /** The end of what it wrote to both streams. */
+  /** The end of what the step wrote to both streams. */
   readonly output: string;
   /** A folder of this machine with the files of `$QUORATE_TEST_OUT`. */
   readonly folder: string;
-  /** The real path of the project on the machine where it ran. */
+  /** The real path of the project on the machine where the step ran. */
   readonly root: string;
-  /** The step was a script with divided tests. Its exit code gets no failed case, which would be retried. */
+  /**
+   * Whether the step was a script with divided tests. Its exit code then gets no failed case, which would be retried.
+   */
   readonly omitsSummary?: true;
 }
 
@@ -55,77 +64,106 @@ export const APP_REFUSED = 65;
 /** How to list and run the tests that one command stands for. */
 export interface Framework {
   readonly name: string;
-  /** A first guess of what each batch needs besides its tests. */
+  /** A first guess of the time that each batch needs besides that of its tests. */
   readonly startupMs: number;
-  /** The most tests in one batch. Absent: any number. */
+  /** The most tests in one batch. If it is absent, there is no limit. */
   readonly batchTests?: number;
-  /** Units of one batch run in the same process, so one can make a later one fail. Retries then repeat the earlier ones. */
+  /**
+   * Whether the units of one batch run in the same process, so that one can make a later one fail. Retries then repeat
+   * the earlier units.
+   */
   readonly sharesProcess?: true;
   /**
-   * Its batches run their units in order, and claim each with `mkdir $QUORATE_TEST_IN/claim-N` as late as possible before
-   * it starts; N counts the units of the batch from 0. If that fails, another worker has taken this unit and all later
-   * ones. The batch then ends as if it had never had them, with its usual teardown and reports.
+   * Whether other workers can take over units from a running batch. Such a batch runs its units in order, and claims
+   * each with `mkdir $QUORATE_TEST_IN/claim-N` as late as possible before it starts; N counts the units of the batch
+   * from 0. If that fails, another worker has taken this unit and all later ones. The batch then ends as if it had
+   * never had them, with its usual teardown and reports.
    */
   readonly claimsUnits?: true;
-  /** The command asks to update files, such as snapshots. What its batches change is written to the working copy. */
+  /**
+   * Whether the command asks to update files, such as snapshots. What its batches change is then written to the working
+   * copy.
+   */
   readonly updatesFiles?: true;
-  /** Shown before the run: where the result may differ from that of the command alone. */
+  /**
+   * The messages that are shown before the run. They say where the result may differ from that of the command alone.
+   */
   readonly notices?: readonly string[];
-  /** It always lists one test, so one worker is enough. */
+  /** Whether the framework always lists one test, so that one worker is enough. */
   readonly isOneTest?: true;
-  /** Its workers compile or download, so each gets `$QUORATE_TEST_CACHE`. */
+  /** Whether the workers compile or download, so that each gets `$QUORATE_TEST_CACHE`. */
   readonly usesCache?: true;
-  /** Paths in the project that it needs even if they are large, caches or build folders. They are uploaded unless there is a `--prepare`. */
+  /**
+   * The paths in the project that the framework needs even if they are large, caches or build folders. They are
+   * uploaded unless there is a `--prepare`.
+   */
   readonly installed?: readonly string[];
-  /** The programs that choose its Python environment, which workers need wherever it is. */
+  /** The programs that choose the command's Python environment. Workers need that environment wherever it is stored. */
   readonly launchers?: readonly Launcher[];
-  /** Its one test is a script, and the frameworks that this starts are divided (../../scripts). */
+  /**
+   * The script that is the only test of this framework. The frameworks that the script starts are divided (see
+   * ../../scripts).
+   */
   readonly script?: Script;
-  /** It runs its tests on the device of each worker. */
+  /** The steps of a framework that runs its tests on the device of each worker. */
   readonly device?: {
     /** Runs once on each worker, after `--setup`. If it fails, its last line says why, and the worker ends. */
     readonly install: Step;
     /** Runs after a timeout, and fails unless the device still works. Its files are attached to the unfinished test. */
     readonly inspect: Step;
-    /** Runs after a batch of these tests, and fetches what they have written on the device. Null: nothing is wanted. */
+    /** Returns how to fetch what a batch of these tests has written on the device, or null if nothing is wanted. */
     pull?(tests: readonly Test[]): Pull | null;
-    /** Absent: batches record no video. */
+    /** How the video of a batch is ended. If it is absent, batches record no video. */
     readonly recording?: Recording | undefined;
   };
+  /** The step that lists the tests. */
   readonly list: Step;
   /**
-   * @returns no tests for an empty suite
-   * @throws Rejection if listing has failed, and the caller shows the output; NotDivided if the command must run whole
+   * Returns the tests that the step `list` has found, which are none for an empty suite.
+   * @throws Rejection if the listing has failed. The caller then shows the step's output.
+   * @throws NotDivided if the command must run whole
    */
   readList(result: StepResult): Promise<readonly Test[]>;
   /**
-   * Lets the process that lists go on to run a batch. All workers then start `list` at once, and `readList` gets the
-   * first list, with the exit code 0. After its `list` event (plugin-events.ts), the process reads this text from the
-   * FIFO `$QUORATE_TEST_IN/selection`, and continues like `run(tests)`. If it gets no tests, it must end with 0 unless
-   * something fails. If there is no FIFO, or the process ends without opening it, it has only listed.
+   * Returns the text that lets the listing process go on to run these tests as a batch. If a framework has this
+   * function, all workers start `list` at once, and `readList` gets the first list, with the exit code 0.
+   *
+   * After its `list` event (plugin-events.ts), the process reads the text from the FIFO `$QUORATE_TEST_IN/selection`,
+   * and continues like `run(tests)`. If it gets no tests, it must end with 0 unless something fails. If there is no
+   * FIFO, or the process ends without opening it, the process has only listed.
    */
   readonly select?: ((tests: readonly Test[]) => string) | undefined;
-  /** What `readList` has learned from the configuration of the project. It adds to the fields with the same names. */
+  /**
+   * Returns what `readList` has learned from the configuration of the project. The result adds to the fields with the
+   * same names.
+   */
   readonly configured?: () => Configured;
-  /** Runs exactly these tests on one processor, and prints something at least for each of them. */
+  /**
+   * Returns the step that runs exactly these tests on one processor. The step prints something at least once for each
+   * test.
+   */
   run(tests: readonly Test[]): Step;
   /**
-   * Runs on one worker after all tests have a result, for checks of the whole run such as coverage thresholds. The run
-   * fails with its output unless it exits with 0. Its files named `coverage*` replace what the batches have measured
-   * for the same sources. Null: there is nothing to check.
+   * Returns the step for checks of the whole run, such as coverage thresholds, or null if there is nothing to check.
+   * The step runs on one worker after all tests have a result. Unless it exits with 0, the run fails with its output.
+   * Its files named `coverage*` replace what the batches have measured for the same sources.
    */
   conclude?(parts: readonly FinalPart[]): Step | null;
-  /** Runs instead of `conclude` if tests have failed, to write the framework's own reports. Null: there are none. */
+  /**
+   * Returns the step that writes the framework's own reports, or null if there are none. It runs instead of `conclude`
+   * if tests have failed.
+   */
   report?(parts: readonly FinalPart[]): Step | null;
   /**
-   * Runs first on each worker that may share its network. It prints `quorate-port STATE NETWORK PORT` for each server
-   * that batches start. STATE is `served` if they would use one that is running already, and otherwise `free`. Of the
-   * workers that print the same NETWORK and PORT, only one gets batches. Null: batches start no server.
+   * Returns the step that finds the ports of the servers that batches start, or null if they start none. The step runs
+   * first on each worker that may share its network, and prints `quorate-port STATE NETWORK PORT` for each server.
+   * STATE is `served` if batches would use a server that is running already, and otherwise `free`. Of the workers that
+   * print the same NETWORK and PORT, only one gets batches.
    */
   findPorts?(): Step | null;
   /**
-   * Returns what can be read, also of missing and damaged files. It is also called while the step runs, so it must have
-   * no side effects. The caller fails the run if the exit code is not 0 although no test has failed.
+   * Returns the results that can be read, even if files are missing or damaged. It is also called while the step runs,
+   * so it must have no side effects. The caller fails the run if the exit code is not 0 although no test has failed.
    */
   readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults>;
 }
@@ -134,11 +172,12 @@ export interface Framework {
 export interface Recording {
   /** Which cases get the video. */
   readonly keeps: 'failed' | 'all';
-  /** Its files are the video. If it fails, its last line says what is missing. */
+  /** The step whose files are the video. If it fails, its last line says what is missing. */
   readonly save: Step;
   readonly discard: Step;
 }
 
+/** A step that fetches folders from a device, and the archives that it leaves. */
 export interface Pull {
   readonly step: Step;
   readonly archives: readonly PulledArchive[];
@@ -149,58 +188,65 @@ export const NO_FOLDER = 'QUORATE_NO_FOLDER';
 
 /** A tar archive of a folder of a device. */
 export interface PulledArchive extends Pick<PulledFolder, 'path' | 'groupedBy'> {
-  /** Its name in `$QUORATE_TEST_OUT`. It may hold `NO_FOLDER` instead. */
+  /** The name of the archive in `$QUORATE_TEST_OUT`. The file may hold `NO_FOLDER` instead of an archive. */
   readonly file: string;
 }
 
 /** A command that is no framework itself, such as `npm test`, but may start some. */
 export interface Script {
-  /** The id of the one test that it is. */
+  /** The id of the one test that stands for the whole command. */
   readonly id: string;
   /**
-   * The framework of a process that the script has started. Null: it is none.
-   * @param start its folder is relative to that of the script
-   * @throws NotDivided
+   * Returns the framework of a process that the script has started, or null if the process is no framework.
+   * @param start the process, whose folder is relative to that of the script
+   * @throws NotDivided if the framework cannot divide the process's command
    */
   detect(start: Required<Pick<FrameworkRequest, 'command' | 'folder' | 'env'>>): Promise<Framework | null>;
 }
 
+/** What a framework knows only after it has listed the tests. */
 export interface Configured extends Partial<Pick<Framework, 'notices' | 'sharesProcess' | 'isOneTest' | 'startupMs'>> {
   /** The ids of tests that `--filter` may select by what is known only while they run. The framework applies it to them. */
   readonly filteredLater?: readonly string[];
-  /** Each batch starts servers or runs setup projects. */
+  /** Whether each batch starts servers or runs setup projects. */
   readonly hasCostlyStart?: true;
-  /** The command passes if there are no tests. */
+  /** Whether the command passes if there are no tests. */
   readonly allowsEmpty?: true;
-  /** The command fails on flaky tests. */
+  /** Whether the command fails on flaky tests. */
   readonly forbidsRetries?: true;
 }
 
+/** The command for which a framework is wanted, with the options of the run that concern frameworks. */
 export interface FrameworkRequest {
-  /** The variables that the command gets. Absent: none are known. */
+  /** The variables that the command gets, if any are known. */
   readonly env?: NodeJS.ProcessEnv;
-  /** As the user gave it. */
+  /** The command as the user gave it. */
   readonly command: readonly string[];
   /** The folder of the command on this machine. */
   readonly folder: string;
-  /** The name of the framework. Null: detect it. */
+  /** The name of the framework, or null to detect it. */
   readonly name: string | null;
   /** A shell command that prints the tests of any other framework. */
   readonly list: string | null;
-  /** For frameworks that can do both: whether files and classes stay whole. Null: the framework decides. */
+  /** Whether files and classes stay whole, in a framework that can do both. If it is null, the framework decides. */
   readonly split: 'file' | 'test' | null;
-  /** The user may filter or quarantine tests, which a command that runs whole does not allow. */
+  /** Whether the user may filter or quarantine tests, which a command that runs whole does not allow. */
   readonly needsList?: boolean;
-  /** All tests may run in several pools, whose coverage is merged. */
+  /** Whether all tests may run in several test pools, whose coverage is merged. */
   readonly hasPools?: boolean;
   /**
-   * Later steps of a script may read the files that the command writes. Either `conclude` and `report` write such a file
-   * from the data of all batches, or each batch writes its path, which shows the caller that it is incomplete.
+   * Whether later steps of a script may read the files that the command writes. Either `conclude` and `report` write
+   * such a file from the data of all batches, or each batch writes its path, which shows the caller that it is
+   * incomplete.
    */
   readonly isFollowed?: boolean;
-  /** For ids that are known only while the tests run. */
+  /** The patterns that select tests, for a framework whose ids are known only while the tests run. */
   readonly patterns?: TestPatterns | undefined;
 }
 
-/** Returns null if the command is not one of this framework. @throws NotDivided; UsageError if it would never end */
+/**
+ * Returns the framework for a command, or null if the command belongs to another one.
+ * @throws NotDivided if the command must run whole
+ * @throws UsageError if the command would never end
+ */
 export type Detect = (request: FrameworkRequest) => Promise<Framework | null>;

@@ -5,7 +5,10 @@ import { quote } from '../../../../../src/base/text.ts';
 const LAUNCHER =
   /^(env|cross-env|dotenv|nice|time|timeout|xvfb-run|(python|pypy)[\d.]*|coverage|uvx?|poetry|pipenv|pdm|hatch|pixi|conda|node|np[mx]|pnp[mx]|yarn|bunx?)$/;
 
-/** What follows them are their own arguments, such as a folder with the name of another framework. */
+/**
+ * The programs of frameworks. The words after one are its own arguments, such as a folder with the name of another
+ * framework.
+ */
 const FRAMEWORK = /(^|\/)(pytest|vitest|jest|_?mocha|playwright)(\.[cm]?js)?$/;
 
 /** A command, divided after the name of the framework. */
@@ -14,26 +17,33 @@ export interface Invocation {
   readonly args: readonly string[];
 }
 
-/** How many words a flag consumes, unless it is written as `--flag=value`. It never consumes another flag. */
+/**
+ * The number of words that each flag consumes, unless it is written as `--flag=value`. A flag never consumes another
+ * flag.
+ */
 export type Flags = Readonly<Record<string, number>>;
 
-/** Null: the command does not start a program with such a name. */
+/** Divides a command after the program with a matching name, or returns null if the command starts no such program. */
 export function findProgram(command: readonly string[], name: RegExp): Invocation | null {
-  const at = command.findIndex((word) => !word.includes('=') && name.test(basename(word)));
-  if (at < 0 || (at > 0 && !LAUNCHER.test(basename(command[0] ?? '')))) return null;
-  if (command.slice(0, at).some((word) => FRAMEWORK.test(word))) return null;
-  return { program: command.slice(0, at + 1), args: command.slice(at + 1) };
+  const index = command.findIndex((word) => !word.includes('=') && name.test(basename(word)));
+  if (index < 0 || (index > 0 && !LAUNCHER.test(basename(command[0] ?? '')))) return null;
+  if (command.slice(0, index).some((word) => FRAMEWORK.test(word))) return null;
+  return { program: command.slice(0, index + 1), args: command.slice(index + 1) };
 }
 
+/** Returns the arguments without these flags and their values. */
 export function withoutFlags(args: readonly string[], flags: Flags): string[] {
-  let values = 0;
+  let valuesToDrop = 0;
   return args.flatMap((word, at) => {
-    if (!word.startsWith('-')) return (values -= 1) < 0 ? word : [];
+    if (!word.startsWith('-')) {
+      valuesToDrop -= 1;
+      return valuesToDrop < 0 ? word : [];
+    }
     // The tools of JavaScript read `--a-b`, `--aB` and `--aB.c` as one flag, and let a switch have a value.
     const name = word.replace(/=.*/s, '').replace(/(?<=\w)-(\w)/g, (_, letter: string) => letter.toUpperCase());
     const count = flags[name] ?? flags[name.replace(/\..*/, '')];
     const least = /^(true|false|\d+)$/.test(args[at + 1] ?? '') ? 1 : 0;
-    values = count === undefined || word.includes('=') ? 0 : Math.max(count, least);
+    valuesToDrop = count === undefined || word.includes('=') ? 0 : Math.max(count, least);
     return count === undefined ? word : [];
   });
 }
@@ -42,7 +52,7 @@ export function shellWords(words: readonly string[]): string {
   return words.map(quote).join(' ');
 }
 
-/** As a user would type the command. */
+/** Returns the command as a user would type it, with quotes only where they are needed. */
 export function commandText(words: readonly string[]): string {
   return words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quote(word))).join(' ');
 }

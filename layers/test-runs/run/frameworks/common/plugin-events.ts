@@ -38,14 +38,15 @@ const Case = z.object({
 });
 
 /**
- * A plugin in the framework appends these to `events.jsonl` as they happen. Unlike a report
- * that is written at the end, they survive a crash and show which test hangs.
+ * The events that a plugin in the framework appends to `events.jsonl` as they happen. Unlike a report that is written
+ * at the end, they survive a crash and show which test hangs.
  */
 const Event = z.discriminatedUnion('event', [
   z.object({ event: z.literal('list'), tests: z.array(Listed) }),
-  // While listing: the command stops after this many failed cases. Batches do not, because failures are retried first.
+  // A listing reports that the command stops after this many failed cases. Batches do not stop, because failures are
+  // retried first.
   z.object({ event: z.literal('limit'), failures: z.number().positive() }),
-  // What this process has found in the units of its batch. Its other events use these ids.
+  // A batch reports the tests that its process has found in its units. Its other events use these ids.
   z.object({ event: z.literal('selected'), tests: z.array(Listed.pick({ id: true, unit: true })) }),
   z.object({ event: z.literal('start'), test: z.string(), name: z.string().exactOptional() }),
   z.object({ event: z.literal('end'), test: z.string(), ms: z.number(), cases: z.array(Case) }),
@@ -54,6 +55,10 @@ const Event = z.discriminatedUnion('event', [
 type Event = z.infer<typeof Event>;
 const DAMAGED: Event = { event: 'problem', text: 'the results file is truncated or damaged' };
 
+/**
+ * Returns the tests of all `list` events of a step.
+ * @throws Rejection if the step has failed or has no such event
+ */
 export async function readList({ folder, exitCode }: StepResult): Promise<readonly Test[]> {
   if (exitCode !== 0) throw new Rejection('invalidRequest', `listing the tests failed with exit code ${exitCode}`);
   const lists = (await Array.fromAsync(eventsIn(folder))).filter((one) => one.event === 'list');
@@ -64,7 +69,7 @@ export async function readList({ folder, exitCode }: StepResult): Promise<readon
   );
 }
 
-/** For each list of a step, the unit of each test. */
+/** Returns the unit of each test, separately for each `list` event of a step. */
 export async function listedUnits({ folder }: StepResult): Promise<readonly (readonly string[])[]> {
   const lists: string[][] = [];
   for await (const one of eventsIn(folder))
@@ -72,26 +77,28 @@ export async function listedUnits({ folder }: StepResult): Promise<readonly (rea
   return lists;
 }
 
-/** After how many failed cases the command of this listing stops. Infinity: it never does. */
+/** Returns the number of failed cases after which the listed command stops, or Infinity if it never does. */
 export async function listedMaxFailures({ folder }: StepResult): Promise<number> {
   for await (const one of eventsIn(folder)) if (one.event === 'limit') return one.failures;
   return Infinity;
 }
 
+/** Returns the results of a batch from the events that its plugin has written so far. */
 export async function readResults(tests: readonly Test[], step: StepResult): Promise<BatchResults> {
   const results = new Map<string, { ms: number; cases: CaseResult[] }>();
   const selections: (readonly FoundTest[])[] = [];
   const running = new Map<string, NonNullable<BatchResults['unfinished']>>();
   const notes: { error?: string; problem?: string } = {};
-  for await (const one of eventsIn(step.folder)) {
-    if ('text' in one) notes[one.event] ??= one.text;
-    else if (one.event === 'selected') selections.push(one.tests);
-    else if (one.event === 'start') running.set(one.test, { test: one.test, ...(one.name && { name: one.name }) });
-    else if (one.event === 'end') {
-      const { ms, cases } = results.get(one.test) ?? { ms: 0, cases: [] };
-      for (const added of one.cases) cases.push(added);
-      results.set(one.test, { ms: ms + one.ms, cases });
-      running.delete(one.test);
+  for await (const entry of eventsIn(step.folder)) {
+    if (entry.event === 'error' || entry.event === 'problem') notes[entry.event] ??= entry.text;
+    else if (entry.event === 'selected') selections.push(entry.tests);
+    else if (entry.event === 'start')
+      running.set(entry.test, { test: entry.test, ...(entry.name && { name: entry.name }) });
+    else if (entry.event === 'end') {
+      const { ms, cases } = results.get(entry.test) ?? { ms: 0, cases: [] };
+      for (const added of entry.cases) cases.push(added);
+      results.set(entry.test, { ms: ms + entry.ms, cases });
+      running.delete(entry.test);
     }
   }
   const unfinished = [...running.values()].at(-1);
@@ -106,7 +113,7 @@ export function isFailed({ status }: CaseResult): boolean {
   return status === 'failed';
 }
 
-/** For a step whose tests give it no reason to fail. */
+/** Returns an error if a step has failed, for use when its tests give it no reason to fail. */
 export function unexplainedExit({ exitCode, output }: StepResult): Pick<BatchResults, 'error'> {
   if (exitCode === 0 || exitCode === null) return {};
   return { error: `the command ended with exit code ${exitCode}, which no failed test explains\n${output}` };

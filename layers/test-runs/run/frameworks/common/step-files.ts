@@ -6,43 +6,50 @@ import { quote } from '../../../../../src/base/text.ts';
 import { clipOutput } from '../../results/describe-case.ts';
 import type { Step, StepResult } from './framework.ts';
 
-/** Of the output of a final check that has failed. */
+/** The number of lines that are shown of the output of a failed final check. */
 const SHOWN_LINES = 200;
-/** One line may list all tests of a suite. Twice as much must still fit into a string. */
+/**
+ * The longest line that is read whole, since one line may list all tests of a suite. Twice as much must still fit into
+ * a string.
+ */
 const LINE_MAX_LENGTH = 200 * 1024 * 1024;
 
 /** The exit codes of a shell that cannot start a program. */
 export const NOT_STARTED: readonly (number | null)[] = [126, 127];
 
-/** The lines of a file that a step has left; none if it is missing. */
+/** Yields the lines of a file that a step has left, or nothing if the file is missing. */
 export function readStepLines({ folder }: StepResult, name: string): AsyncGenerator<string, void> {
   return linesIn(join(folder, name));
 }
 
-/** The lines of the file `list`. @throws Rejection if the step has failed */
+/**
+ * Returns the lines of the step's file `list`.
+ * @throws Rejection if the step has failed
+ */
 export async function listedLines(result: StepResult): Promise<readonly string[]> {
   if (result.exitCode !== 0)
     throw new Rejection('invalidRequest', `listing the tests failed with exit code ${result.exitCode}`);
   return await Array.fromAsync(readStepLines(result, 'list'));
 }
 
-/** A script that acts like the command, and also leaves the files `NAME.log` and `NAME.exit`. */
+/** Returns a script that acts like the command, and also leaves the files `NAME.log` and `NAME.exit`. */
 export function logged(command: string, name: string): string {
   const path = `"$QUORATE_TEST_OUT"/${name}`;
   return `{ (${command}) 2>&1; echo $? >${path}.exit; } | tee ${path}.log; (exit "$(cat ${path}.exit)")`;
 }
 
-/** The exit code of a `logged` command. Null: it has not ended. */
+/** Returns the exit code of a `logged` command, or null if the command has not ended. */
 export async function readExitCode(result: StepResult, name: string): Promise<number | null> {
   const [line] = await Array.fromAsync(readStepLines(result, `${name}.exit`));
   return line === undefined ? null : Number(line);
 }
 
 /**
- * The lines of a file that tests have written; none if it is missing. A longer line than `maxLength` loses its middle,
- * where `readline` would end the process with an error that cannot be caught.
+ * Yields the lines of a file that tests have written, or nothing if the file is missing. A line that is longer than
+ * `maxLength` loses its middle, whereas `readline` would end the process with an error that cannot be caught.
  */
 export async function* linesIn(path: string, maxLength = LINE_MAX_LENGTH): AsyncGenerator<string, void> {
+  // A step that has crashed or is still running may not have written the file.
   await using file = await open(path).catch(() => null);
   if (file === null) return;
   const clip = (text: string): string => clipOutput(text, maxLength);
@@ -52,8 +59,10 @@ export async function* linesIn(path: string, maxLength = LINE_MAX_LENGTH): Async
 }
 
 /**
- * The first line of a final check is its reason in the reports. So this prints nothing unless the step fails.
- * @param reason a command that prints the first lines; it finds the output in the file `$log`, and the exit code in `$code`
+ * Wraps a final check, so that it prints nothing if it passes, and begins with the reason if it fails. Reports show the
+ * first line of a check as its reason.
+ * @param reason a command that prints the first lines. It finds the output in the file `$log`, and the exit code in
+ *   `$code`.
  */
 export function withReasonFirst(step: Step, reason: string, shownLines = SHOWN_LINES): Step {
   const script = `log=$QUORATE_TEST_OUT/check.log

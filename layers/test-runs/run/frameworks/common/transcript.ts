@@ -11,7 +11,7 @@ export interface StartedCase {
   readonly name: string;
   status: CaseResult['status'] | 'running' | 'paused';
   ms: number;
-  /** Its time is a part of the time of another case. */
+  /** Whether the time of this case is a part of the time of another case. */
   isNested: boolean;
   output: string;
 }
@@ -20,7 +20,7 @@ export interface StartedCase {
 export class Transcript {
   /** The case to which the next lines belong. */
   current: StartedCase | null = null;
-  /** A hook has failed, so failed cases are not the only reason for the exit code. */
+  /** Whether a hook has failed, so that failed cases are not the only reason for the exit code. */
   hasFailedOutside = false;
   readonly #tests: readonly Test[];
   readonly #cases: StartedCase[] = [];
@@ -45,7 +45,10 @@ export class Transcript {
     appendLine(this.current ?? this.#outside, line);
   }
 
-  /** @param exitCode null if the process was stopped */
+  /**
+   * Returns the results so far. If the process has ended during a case, that case fails.
+   * @param exitCode null if the process was stopped or is still running
+   */
   conclude(exitCode: number | null): BatchResults {
     const running = this.#cases.findLast(({ status }) => status === 'running');
     const results = this.#completed();
@@ -64,7 +67,10 @@ export class Transcript {
     return { results };
   }
 
-  /** A test that has failed is complete even if some of its cases never started. */
+  /**
+   * Returns the results of the complete tests. A test that has failed is complete even if some of its cases never
+   * started.
+   */
   #completed(): Map<string, TestResult> {
     const results = new Map<string, TestResult>();
     for (const [{ id }, cases] of Map.groupBy(this.#cases, ({ test }) => test)) {
@@ -90,11 +96,13 @@ function caseOf({ test: { suite }, name, ms, output }: StartedCase, status: Case
   return { suite, name, status, ms, message: summaryOf(output), output: clipOutput(output) };
 }
 
+/** Appends a line to an output, which is clipped whenever it has grown to twice its limit. */
 export function appendLine(target: { output: string }, line: string): void {
   target.output += `${line}\n`;
   if (target.output.length > 2 * LIMITS.testOutputLength) target.output = clipOutput(target.output);
 }
 
+/** Returns the first line of an output, shortened for use as the message of a case. */
 export function summaryOf(output: string): string {
   return output.trim().replace(/\n.*/s, '').slice(0, MESSAGE_LENGTH).toWellFormed();
 }
@@ -110,7 +118,7 @@ export function withDetails(
   return { ...read, results: new Map(results) };
 }
 
-/** The results of several processes of one batch. */
+/** Combines the results of several processes of one batch. */
 export function joinResults(all: readonly BatchResults[]): BatchResults {
   const errors = all.flatMap(({ error }) => error ?? []);
   const unfinished = all.find((one) => one.unfinished)?.unfinished;

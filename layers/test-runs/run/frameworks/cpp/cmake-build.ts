@@ -9,10 +9,13 @@ import type { FrameworkRequest, Step } from '../common/framework.ts';
 const CACHE_FILE = 'CMakeCache.txt';
 const MOVE = readFileSync(new URL('../plugins/move-cmake-build.pl', import.meta.url), 'utf8');
 
-/** A condition for a shell. On the user's machine, the original of a build folder is as good as its copy. */
+/** A shell condition that holds on the user's machine, where the original of a build folder is as good as its copy. */
 export const IS_LOCAL = `[ ! -f "$_work/${TIMES}" ]`;
 
-/** The paths are replaced in a further copy, because changed files would be returned. What tests write is copied back. */
+/**
+ * A script that enters a further copy of the project, in which it replaces the paths of the builds. The worker's own
+ * copy must stay as it is, because changed files would be returned. What tests write is copied back.
+ */
 const ENTER_COPY = `copy=$QUORATE_TEST_IN/project
 if [ -z "$(find "$_work/project" -name ${CACHE_FILE})" ]; then :
 elif cp -RpP "$_work/project" "$copy" && link=$(cd "$copy" && perl ../move.pl "$unverified" "$_work/base") && echo "$link" >"$copy.moved"; then
@@ -26,9 +29,9 @@ elif cp -RpP "$_work/project" "$copy" && link=$(cd "$copy" && perl ../move.pl "$
 else rm -rf "$copy" && false; fi`;
 
 /**
- * A step whose build folders name the worker's files instead of the user's.
- * @param folder of the command on this machine
- * @param mayStay a condition for a shell, under which it also runs if they cannot be moved
+ * Wraps a step, so that its build folders name the worker's files instead of the user's.
+ * @param folder the folder of the command on this machine
+ * @param mayStay a shell condition under which the step also runs if the builds cannot be moved
  */
 export function withMovedBuild(folder: string, { script, files }: Step, mayStay = 'false'): Step {
   const identity = quote(`${hostname()} ${statSync(folder, { bigint: true }).ino}`);
@@ -38,13 +41,16 @@ ${ENTER_COPY} || ${mayStay} || exit 1`;
   return { script: `${enter}\n${script}`, files: { ...files, 'move.pl': MOVE } };
 }
 
-/** The build folders around the command's folder and the paths that it names, relative to the former. */
+/**
+ * Returns the build folders that contain the command's folder or a path that it names, relative to the command's
+ * folder.
+ */
 export function namedBuilds({ command, folder }: Pick<FrameworkRequest, 'command' | 'folder'>): readonly string[] {
   const paths = command.flatMap((word) => foldersFrom(resolve(folder, word.replace(/^--[\w-]+=|^-C/, ''))));
   return [...new Set(paths)].filter((path) => existsSync(join(path, CACHE_FILE))).map((path) => relative(folder, path));
 }
 
-/** Presets and scripts may use any of these. */
+/** Returns the build folders up to three levels below a folder. Presets and scripts may use any of them. */
 export function buildsIn(folder: string): readonly string[] {
   return globSync(`{*,.*,*/*,*/*/*}/${CACHE_FILE}`, { cwd: folder }).map((path) => dirname(path));
 }

@@ -21,7 +21,10 @@ const END_OF_OUTPUT = /^ +Start +\d+: |^\d+% tests passed/;
 const NOT_DIVIDED = 'the tests of a CMake build are divided only for a plain `ctest -j N`';
 const NEXT = 'name a folder that contains it in --root';
 
-/** The first `ctest` on PATH. It asks CTest which build the arguments lead to, in a log that nothing silences. */
+/**
+ * A wrapper that is the first `ctest` on PATH. It asks CTest which build the arguments lead to, and notes the answer in
+ * a log that no flag silences.
+ */
 const NOTE_BUILD = `#!/bin/sh
 (for word; do
   shift
@@ -31,7 +34,10 @@ const NOTE_BUILD = `#!/bin/sh
 done
 "$QUORATE_CTEST" "$@" -N -O "$0.$$" && [ $# != 0 -o -f CTestTestfile.cmake ] && cat "$0.$$" >>"$0.log") >/dev/null 2>&1
 exec "$QUORATE_CTEST" "$@"`;
-/** Every make reads this first. Its targets start CTest by an absolute path. */
+/**
+ * A makefile that every make reads first. It notes the build, because the targets start CTest by an absolute path and
+ * so bypass the wrapper.
+ */
 const NOTE_TARGET = `MAKEFILE_LIST :=
 $(and $(filter test% check%,$(MAKECMDGOALS)),$(wildcard CTestTestfile.cmake),$(shell echo "Test project $$(pwd -P)" >>"$$QUORATE_TEST_IN/ctest.log"))
 $(and $(wildcard CTestTestfile.cmake),$(shell pwd -P >>"$$QUORATE_TEST_IN/ctest.reached"))
@@ -43,13 +49,19 @@ fi`;
 const USED_BUILDS = `cat "$QUORATE_TEST_IN/ctest.log" "$QUORATE_TEST_OUT/command.log" 2>/dev/null | LC_ALL=C sed -n 's/^Test project //p'`;
 /** A path that may lead out of the project, in a form that a shell expands without running anything. */
 const OUTER_PATH = /(?<=^|[\s"'=(]|-[BC]|:-)(?:\/|~\/|\$[A-Za-z_]|\$\{[A-Za-z_]\w*\})[\w./@+-]*/g;
-/** Ninja and an absolute `ctest` leave no record of ours, but CTest writes into the folder `Testing` of the build. */
+/**
+ * A script that prints the builds outside of the project that were tested. Ninja and an absolute `ctest` leave no
+ * record of ours, but CTest writes into the folder `Testing` of the build.
+ */
 const REACHED_BUILDS = `sort -u "$QUORATE_TEST_IN/ctest.reached" | while IFS= read -r build; do
   [ -f "$build/CTestTestfile.cmake" ] && build=$(cd "$build" && pwd -P) || continue
   case $build in "$_work"/*) continue ;; esac
   [ -z "$(find "$build/Testing" -newer "$QUORATE_TEST_IN/began")" ] || echo "$build"
 done 2>/dev/null`;
-/** A preset or a script may lead to a folder of the machine, with a build of other sources. The moved copy is gone by now. */
+/**
+ * A script that fails if a tested build is not the worker's copy. A preset or a script may lead to a folder of the
+ * machine, with a build of other sources. The moved copy is already gone when this runs.
+ */
 const EXPECT_OWN_BUILDS = `${IS_LOCAL} || { ${USED_BUILDS}; ${REACHED_BUILDS}; } | while IFS= read -r build; do
   source=$(sed -n 's/^# Source directory: //p' "$build/CTestTestfile.cmake" 2>/dev/null)
   [ ! -d "$build" ] || case \${source:-$build}/ in "$_work"/* | "$(cat "$QUORATE_TEST_IN/project.moved" 2>&1)"/*) ;;
@@ -58,7 +70,8 @@ const EXPECT_OWN_BUILDS = `${IS_LOCAL} || { ${USED_BUILDS}; ${REACHED_BUILDS}; }
 done`;
 
 /**
- * Runs CTest whole, and any other command that may use a build folder of CMake.
+ * Returns a framework that runs the command whole if it starts CTest or may use a build folder of CMake, and otherwise
+ * null.
  * @param runWhole returns the framework for a command that is not divided
  */
 export function detectCtest(request: FrameworkRequest, runWhole: (reason: NotDivided) => Framework): Framework | null {
@@ -84,7 +97,10 @@ export function ctestObserver(request: FrameworkRequest): Observer {
   };
 }
 
-/** Runs the script in the worker's copies of the named builds. It fails without them, where CTest would pass. */
+/**
+ * Returns a step that runs the script in the worker's copies of the named builds. The step fails if they are missing,
+ * whereas CTest would pass.
+ */
 export function inOwnBuilds(request: FrameworkRequest, script: string): Step {
   const { command, folder } = request;
   const checks = namedBuilds(request).map((path) => {
@@ -95,7 +111,7 @@ export function inOwnBuilds(request: FrameworkRequest, script: string): Step {
   return withMovedBuild(folder, { script: [...checks, script].join('\n') });
 }
 
-/** For a regular expression of CMake. */
+/** Escapes a name for a regular expression of CMake. */
 export function escapedForCtest(name: string): string {
   return name.replaceAll(/[\\.+*?()|[\]^$]/g, '\\$&');
 }
@@ -118,37 +134,53 @@ done >>"$QUORATE_TEST_IN/ctest.reached"`;
   return { ...whole, run: (tests) => checked(whole.run(tests)) };
 }
 
-/** The text of the script that the command starts, if it starts one. */
+/** Returns the text of the script that the command starts, or an empty string if it starts none. */
 function scriptOf({ command, folder }: FrameworkRequest): string {
   const path = resolve(folder, command.find((word) => !/^(?:(?:ba)?sh$|-)/.test(word)) ?? '');
   const text = existsSync(path) && statSync(path).size < LIMITS.testScannedBytes ? readTextOrEmpty(path) : '';
   return text.includes('\0') ? '' : text;
 }
 
-/** Only its output has the cases. The words after `--test-command` belong to another program. */
+/**
+ * Removes the flags that silence CTest, because only its output has the cases. The words after `--test-command` belong
+ * to another program, so such a command stays unchanged.
+ */
 function withoutQuiet(command: readonly string[]): readonly string[] {
   const found = findProgram(command, /^ctest$/);
   if (found === null || found.args.includes('--test-command')) return command;
   return [...found.program, ...found.args.filter((word) => word !== '-Q' && word !== '--quiet')];
 }
 
-/** Its JUnit XML cannot be requested through make or ninja, and reports a missing program as skipped. */
+/**
+ * Reads the cases from the output of CTest. Its JUnit XML is not used, because that cannot be requested through make or
+ * ninja, and reports a missing program as skipped.
+ */
 export async function readCtestOutput(lines: AsyncIterable<string>): Promise<readonly CaseResult[]> {
   const cases = new Map<string, CaseResult>();
   let current = { output: '' };
   for await (const line of lines) {
     const [, number, name = '', outcome = '', seconds] = RESULT.exec(stripVTControlCharacters(line)) ?? [];
     if (number !== undefined) {
-      const status = outcome === 'Passed' ? 'passed' : /^Skipped|\(Disabled\)/.test(outcome) ? 'skipped' : 'failed';
+      const status = statusOf(outcome);
       const selector = ['-R', `^${escapedForCtest(name)}$`];
-      const one = { suite: '', name, status, ms: Math.round(Number(seconds) * 1000) || 0, output: '' } as const;
+      const result = {
+        suite: '',
+        name,
+        status,
+        ms: Math.round(Number(seconds) * 1000) || 0,
+        output: '',
+        ...(status === 'failed' && { message: outcome, selector }),
+      };
       // With `--repeat`, the last result counts.
-      cases.set(
-        `${number} ${name}`,
-        (current = { ...one, ...(status === 'failed' && { message: outcome, selector }) }),
-      );
+      cases.set(`${number} ${name}`, result);
+      current = result;
     } else if (END_OF_OUTPUT.test(line)) current = { output: '' };
     else appendLine(current, line);
   }
   return [...cases.values()];
+}
+
+function statusOf(outcome: string): CaseResult['status'] {
+  if (outcome === 'Passed') return 'passed';
+  return /^Skipped|\(Disabled\)/.test(outcome) ? 'skipped' : 'failed';
 }

@@ -10,7 +10,9 @@ import { logged, readExitCode, readStepLines } from '../common/step-files.ts';
 import { summaryOf, Transcript, withDetails } from '../common/transcript.ts';
 import { IS_LOCAL, namedBuilds, withMovedBuild } from './cmake-build.ts';
 
-/** A program has the help text of the library, or loads it. */
+/**
+ * The text that identifies a program of GoogleTest, which either contains the library's help text or loads the library.
+ */
 const SIGNATURE = /--gtest_list_tests|libgtest/;
 const REPLACED_FLAG = /^--gtest_(?:brief|color|print_time|output|fail_fast)\b/;
 const OUTPUT = '--gtest_output=';
@@ -61,7 +63,10 @@ export async function detectGoogleTest(request: FrameworkRequest): Promise<Frame
   };
 }
 
-/** Only a script can read the user's report. Its path is absolute, because the program may run in a further copy. */
+/**
+ * Returns the flag that writes the user's report, or an empty string unless a later step of a script may read that. The
+ * path is absolute, because the program may run in a further copy of the project.
+ */
 function outputFlag({ command, env, isFollowed }: FrameworkRequest): string {
   const output = command.findLast((word) => word.startsWith(OUTPUT))?.slice(OUTPUT.length) ?? env?.['GTEST_OUTPUT'];
   const [, format, path = `test_detail.${format}`] = /^(xml|json)(?::(.*))?$/s.exec(output ?? '') ?? [];

@@ -9,18 +9,23 @@ import { logged, readStepLines } from '../common/step-files.ts';
 import { namedBuilds } from './cmake-build.ts';
 import { ctestObserver, escapedForCtest, inOwnBuilds, readCtestOutput } from './ctest.ts';
 
-/** A batch passes these flags on. Any other one, such as `--stop-on-failure` or `--preset`, may concern all tests. */
+/**
+ * The flags that a batch passes on. Any other flag, such as `--stop-on-failure` or `--preset`, may concern all tests.
+ */
 const KEPT_WITH_VALUE = /^(--test-dir|--timeout|-[CEL]|-LE|--build-config|--(exclude|label)-regex|--label-exclude)$/;
 const KEPT = /^--(output-on-failure|progress)$/;
-/** A batch has its own form of these. */
+/** The flags that a batch replaces with its own. */
 const REPLACED_WITH_VALUE = /^(-R|--tests-regex|-j|--parallel)$/;
 const REPLACED = /^(-j\d+|--no-tests=\w+)$/;
 const PARALLEL = / (-j ?|--parallel )([2-9]|\d\d+) /;
 
-/** The following settings apply only within one CTest process. */
+/** The properties that relate tests to each other. They take effect only within one CTest process. */
 const RELATIONS = /^(DEPENDS|FIXTURES_\w+|RESOURCE_(LOCK|GROUPS))$/;
 const RELATED_UNIT = 'related tests';
-/** With these, the names of a batch fit into a regular expression of CMake, which holds about 32,000 characters. */
+/**
+ * The most tests in a batch. With this and the next two limits, the names of a batch fit into a regular expression of
+ * CMake, which holds about 32,000 characters.
+ */
 const BATCH_TESTS = 100;
 const SELECTABLE_NAME = /^\S(.{0,148}\S)?$/;
 const RELATED_LENGTH = 10_000;
@@ -33,12 +38,15 @@ const Listing = z.object({
   ),
 });
 
-/** Without `-j`, tests often rely on their order and do not declare that. Such a command is left to `detectCtest`. */
+/**
+ * Returns the framework that divides a parallel `ctest`, or null for any other command. Without `-j`, tests often rely
+ * on their order and do not declare that, so such a command is left to `detectCtest` unless the user asks for a split.
+ */
 export async function detectParallelCtest(request: FrameworkRequest): Promise<Framework | null> {
   const { command, folder, split } = request;
   const { program, args } = findProgram(command, /^ctest$/) ?? { program: [], args: [] };
-  const kept =
-    program.length > 0 && (split !== null || PARALLEL.test(` ${args.join(' ')} `)) ? keptArguments(args) : null;
+  const mayDivide = program.length > 0 && (split !== null || PARALLEL.test(` ${args.join(' ')} `));
+  const kept = mayDivide ? keptArguments(args) : null;
   if (kept === null) return null;
   const testFolder = args.includes('--test-dir') ? (args[args.lastIndexOf('--test-dir') + 1] ?? '.') : '.';
   // With an absolute path, local workers would all use the user's own folder.
@@ -61,7 +69,7 @@ ${shellWords(command)} --show-only=json-v1 >"$QUORATE_TEST_OUT/list"`;
   };
 }
 
-/** Null: an argument is unknown. */
+/** Returns the arguments that a batch passes on, or null if an argument is unknown. */
 function keptArguments(args: readonly string[]): readonly string[] | null {
   const kept: string[] = [];
   const words = args.values();

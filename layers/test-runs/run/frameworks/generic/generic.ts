@@ -13,15 +13,21 @@ import { shellWords } from '../common/invocation.ts';
 import { isFailed, unexplainedExit } from '../common/plugin-events.ts';
 import { readTap, type ReportedCases, TAP_SEPARATOR } from './read-tap.ts';
 
-/** This many names of the length of a path fit into the arguments of a process, and their results into a folder. */
+/**
+ * The most tests in a batch. This many names of the length of a path fit into the arguments of a process, and their
+ * results into a folder.
+ */
 const BATCH_TESTS = 200;
 
-/** `${test}` is a variable of the user's script. */
+/** A placeholder in the user's command. `${test}` is none, because it is a variable of the user's script. */
 const PLACEHOLDER = /(?<!\$)(\{(?:tests?|file|junit)\})/;
 const SCRIPT_TOKEN = new RegExp(String.raw`${PLACEHOLDER.source}|\\.|\$\(|['"()]`, 'g');
 const SHELL = /^(ba|da|a|k|z)?sh$/;
 
-/** Names reach the command only through variables and arguments, so that no shell reads them as code. */
+/**
+ * The shell expansion of each placeholder. Names reach the command only through variables and arguments, so that no
+ * shell reads them as code.
+ */
 const VALUES: ReadonlyMap<string, string> = new Map([
   ['{test}', '${QUORATE_TEST_NAME}'],
   ['{tests}', '$@'],
@@ -33,7 +39,7 @@ type Format = 'junit' | 'tap';
 
 /** One run of the user's command that has ended. */
 interface Execution extends ReportedCases {
-  /** False: only the exit code shows the result. */
+  /** Whether the command has left a report. Without one, only the exit code shows the result. */
   readonly hasReport: boolean;
   readonly exitCode: number;
   readonly ms: number;
@@ -41,8 +47,9 @@ interface Execution extends ReportedCases {
 }
 
 /**
- * `run N NAME...` runs the command, shows its output, and leaves the files that `readExecution` reads. The `date`
- * of some systems has no fractions of a second.
+ * Returns the definition of the shell function `run N NAME...`, which runs the command, shows its output, and leaves
+ * the files that `readExecution` reads. It falls back on Perl, because the `date` of some systems has no fractions of a
+ * second.
  */
 function runFunction(command: readonly string[]): string {
   return `case $(date +%N) in
@@ -62,7 +69,10 @@ run() {
 }`;
 }
 
-/** Any suite that has one command to list its tests and one to run them. @throws UsageError */
+/**
+ * Returns the framework for any suite that has one command to list its tests and one to run them.
+ * @throws UsageError if the command's placeholders exclude each other
+ */
 export function genericFramework(command: readonly string[], list: string): Framework {
   const used = findPlaceholders(command);
   const isTogether = used.has('{tests}') || used.has('{file}');
@@ -95,7 +105,10 @@ async function readList({ folder, exitCode }: StepResult): Promise<readonly Test
   return lines.map((line) => testOfLine(spellings.get(line.trimEnd())?.length === 1 ? line.trimEnd() : line));
 }
 
-/** `pkg.Class#method` is a class and a method. Any other line is a suite of its own. */
+/**
+ * Returns the test for a line of the list. `pkg.Class#method` is a class and a method. Any other line is a suite of its
+ * own.
+ */
 export function testOfLine(id: string): Test {
   const [, suite = id, name = null] = /^([^#\s]+)#(.+)$/.exec(id) ?? [];
   return { id, suite, name, group: id };
@@ -105,7 +118,10 @@ export function findPlaceholders(command: readonly string[]): ReadonlySet<string
   return new Set(command.flatMap((word) => word.split(PLACEHOLDER)).filter((part) => VALUES.has(part)));
 }
 
-/** A line for a shell that has the names as its arguments, and exports the variables of `VALUES`. */
+/**
+ * Replaces the placeholders of a command. The result is a line for a shell that has the names of the tests as its
+ * arguments, and exports the variables of `VALUES`.
+ */
 export function fillTemplate(command: readonly string[]): string {
   const shell = command.findIndex((word) => SHELL.test(basename(word)));
   const flag = shell < 0 ? -1 : command.findIndex((word, at) => at > shell && /^-[a-z]*c[a-z]*$/.test(word));
@@ -121,7 +137,10 @@ function fillWord(word: string): string {
   return parts.map((part) => (VALUES.has(part) ? `"${VALUES.get(part)}"` : quote(part))).join('');
 }
 
-/** A placeholder has the same value whether or not the user has put it in quotes. */
+/**
+ * Replaces the placeholders in the script of `sh -c`. A placeholder has the same value whether or not the user has put
+ * it in quotes.
+ */
 function fillScript(script: string): string {
   const closers: string[] = [];
   return script.replace(SCRIPT_TOKEN, (token) => {
@@ -139,7 +158,7 @@ function fillScript(script: string): string {
   });
 }
 
-/** The results of one process for each test. */
+/** Reads the results of a batch that has started one process for each test. */
 async function readSeparate(tests: readonly Test[], step: StepResult, format: Format): Promise<BatchResults> {
   const results = new Map<string, TestResult>();
   for (const [at, test] of tests.entries()) {
@@ -150,7 +169,10 @@ async function readSeparate(tests: readonly Test[], step: StepResult, format: Fo
   return { results };
 }
 
-/** The results of one process for all tests. Tests whose result is uncertain have none, and run in smaller batches. */
+/**
+ * Reads the results of a batch that has started one process for all tests. A test whose result is uncertain gets none,
+ * and so runs again in a smaller batch.
+ */
 async function readTogether(tests: readonly Test[], step: StepResult, format: Format): Promise<BatchResults> {
   if (tests.length === 1) return readSeparate(tests, step, format);
   const execution = await readExecution(join(step.folder, '0'), format);
@@ -198,8 +220,11 @@ function toTestResult({ id, suite, name }: Test, execution: Execution): TestResu
   return { ms, cases: cases.length > 0 ? cases : [{ ...whole, status: hasReport ? 'skipped' : 'passed' }] };
 }
 
+/** Returns the execution whose files begin with `stem`, or null if it has not ended. */
 async function readExecution(stem: string, format: Format): Promise<Execution | null> {
-  const end = /^(\d+) ([\d.]+) ([\d.]+)\n$/.exec(await readFile(`${stem}.end`, 'utf8').catch(() => ''));
+  // The file does not exist until the command has ended.
+  const endLine = await readFile(`${stem}.end`, 'utf8').catch(() => '');
+  const end = /^(\d+) ([\d.]+) ([\d.]+)\n$/.exec(endLine);
   if (end === null) return null;
   const report = await (format === 'junit' ? readRequiredCases(stem) : readTap(`${stem}.log`));
   return {
@@ -207,13 +232,14 @@ async function readExecution(stem: string, format: Format): Promise<Execution | 
     hasReport: report !== null,
     exitCode: Number(end[1]),
     ms: Math.max(Number(end[3]) - Number(end[2]), 0) * 1000,
-    output: await readEnd(`${stem}.log`),
+    output: await readTail(`${stem}.log`),
   };
 }
 
 /**
- * Many tools succeed with an empty report if they do not know a name. A file that exists is no such name, so there an
- * empty report means that the command's own filter has left out its cases.
+ * Reads a JUnit report, and counts it as a problem if it has no cases, because many tools succeed with an empty report
+ * if they do not know a name. A test that is an existing file is not unknown, so its empty report means that the
+ * command's own filter has left out its cases.
  */
 async function readRequiredCases(stem: string): Promise<ReportedCases> {
   const { cases, problem } = await readJunit(`${stem}.xml`);
@@ -221,7 +247,9 @@ async function readRequiredCases(stem: string): Promise<ReportedCases> {
   return { cases, problem: problem ?? (isMissing ? 'the JUnit XML has no test cases' : null) };
 }
 
-async function readEnd(path: string): Promise<string> {
+/** Returns the end of a log, or an empty string if the log cannot be opened. */
+async function readTail(path: string): Promise<string> {
+  // The output only explains a result, so a missing log is not an error.
   await using file = await open(path).catch(() => null);
   if (file === null) return '';
   const { size } = await file.stat();

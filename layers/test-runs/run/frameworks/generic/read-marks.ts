@@ -5,11 +5,14 @@ const MARKED = /^(?<indent> *)(?<mark>[✔✘✖﹣⚠▶]|- \[(?:skip|todo)\]) 
 const SUFFIX = / \([\d.]{1,20}m?s\)(?: # .*)?$| (?:Error thrown in|Rejected promise returned by) test$/;
 const SUMMARY = /^ {2}\d+ tests? (?:passed|failed)$|^ℹ suites (?<suites>\d+)$/;
 
-/** The cases that AVA and `node --test` print for people. Other tools use such marks too, but not their summaries. */
+/**
+ * Reads the cases that AVA and `node --test` print for people. Other tools use such marks too, so the cases count only
+ * if the summary of one of these two follows.
+ */
 export async function readMarks(lines: AsyncIterable<string>): Promise<readonly CaseResult[]> {
   const cases: CaseResult[] = [];
   const open = new Set<string>();
-  let pending: { readonly one: CaseResult; readonly isGroup: boolean }[] = [];
+  let pending: { readonly result: CaseResult; readonly isGroup: boolean }[] = [];
   let previous = '';
   for await (const raw of lines) {
     const line = stripVTControlCharacters(raw);
@@ -20,16 +23,20 @@ export async function readMarks(lines: AsyncIterable<string>): Promise<readonly 
     const isRepeated = previous.startsWith('test at ');
     previous = line;
     if (summary !== null) {
-      // It counts a test with subtests, but not a suite, and prints both alike.
+      // Node counts a test with subtests as a case, but not a suite, although it prints both alike.
       let suites = Number(summary.groups?.['suites'] ?? 0);
-      for (const { one, isGroup } of pending) if (!isGroup || (suites -= 1) < 0) cases.push(one);
+      for (const { result, isGroup } of pending) {
+        if (isGroup) suites -= 1;
+        if (!isGroup || suites < 0) cases.push(result);
+      }
       pending = [];
     } else if (mark === '▶') open.add(indent + name);
     // Linters print their warnings with these marks, but without a time.
     else if (mark !== undefined && !isRepeated && (!'⚠✖'.includes(mark) || name !== text)) {
       const isSkipped = !'✔✘✖'.includes(mark) || text.includes('ms) # ');
-      const status = isSkipped ? 'skipped' : mark === '✔' ? 'passed' : 'failed';
-      pending.push({ one: { suite: '', name, status, ms: 0 }, isGroup: open.delete(indent + name) });
+      const verdict = mark === '✔' ? 'passed' : 'failed';
+      const status = isSkipped ? 'skipped' : verdict;
+      pending.push({ result: { suite: '', name, status, ms: 0 }, isGroup: open.delete(indent + name) });
     }
   }
   return cases;

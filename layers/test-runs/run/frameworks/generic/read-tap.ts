@@ -7,25 +7,31 @@ import { clipOutput } from '../../results/describe-case.ts';
 import { isFailed } from '../common/plugin-events.ts';
 import { linesIn } from '../common/step-files.ts';
 
-/** A failure counts even without a plan, which a program that ends early may never print. */
+/**
+ * A line that identifies the output as TAP. A failure counts even without a plan, which a program that ends early may
+ * never print.
+ */
 const TAP_LINE = /^(TAP version \d+$|1\.\.\d+($| +#)|( {4})*(not ok($| )|Bail out!))/;
 const VERSION_LINE = /^TAP version \d+$/;
-/** Without a version, these begin the next document if the last one is complete. */
+/** A line that begins the next document without a version line, provided that the previous document is complete. */
 const FIRST_LINE = /^(?:1\.\.\d|(?:not )?ok 1\b)/;
 
 export interface ReportedCases {
   readonly cases: readonly CaseResult[];
-  /** Why the report is incomplete. */
+  /** Why the report is incomplete, or null if it is complete. */
   readonly problem: string | null;
 }
 
-/** Joins the names of a subtest and its parents. */
+/** The text between the name of a subtest and that of its parent. */
 export const TAP_SEPARATOR = ' > ';
 
 /** What node:test, node-tap and tape write below a test point. Each field may have any other type too. */
 const Diagnostics = z.record(z.string(), z.unknown()).catch({});
 
-/** Reads the Test Anything Protocol with its subtests, also several documents in a row. Null: it is another format. */
+/**
+ * Reads the Test Anything Protocol with its subtests, even if several documents follow each other. Returns null if the
+ * file has another format.
+ */
 export async function readTap(path: string): Promise<ReportedCases | null> {
   const documents: Level[] = [];
   let current = new Level(new Parser());
@@ -53,7 +59,7 @@ class Level {
   readonly #cases: CaseResult[] = [];
   #points = 0;
   #isOfNode = false;
-  /** Also one that a directive of its parent excuses. */
+  /** Whether this level has a failure, including one that a directive of its parent excuses. */
   #hasFailure = false;
   /** The subtests of the next point. */
   #child: Level | null = null;
@@ -72,12 +78,13 @@ class Level {
     });
   }
 
-  /** With the subtests of a point that never came. */
+  /** Returns the cases, including the subtests of a test point that never came. */
   allCases(): readonly CaseResult[] {
     this.#adopt(this.#takeSubtests(null));
     return this.#cases;
   }
 
+  /** Returns why this level is incomplete or invalid, or null if it is neither. */
   problem(): string | null {
     const { bailedOut, planStart, planEnd, ok } = this.parser;
     if (bailedOut) return bailedOut === true ? 'it bailed out' : `it bailed out: ${bailedOut}`;
@@ -93,7 +100,7 @@ class Level {
     const excuse = (one: CaseResult): CaseResult =>
       own.status === 'skipped' && isFailed(one) ? { ...one, status: 'skipped' } : one;
     this.#adopt(subtests.map(excuse));
-    // node:test counts a test that has subtests. For other tools it is only a group.
+    // node:test counts a test that has subtests as a case. For other tools, such a test is only a group.
     const { type, failureType } = Diagnostics.parse(point.diag);
     const isGroup = type === 'suite' || (subtests.length > 0 && !this.#isOfNode);
     const isExplained = subtests.some(isFailed) && failureType !== 'hookFailed';

@@ -5,15 +5,15 @@ const WITH_VALUE =
   /^(?:C|o|p|exec|vet|tags|mod|modfile|overlay|pgo|pkgdir|toolexec|buildmode|compiler|installsuffix|(?:asm|gc|gccgo|ld)flags|covermode|coverpkg|run|skip|list|count|cpu|parallel|shuffle|timeout|outputdir|trace|bench(?:time)?|fuzz(?:time|minimizetime)?|(?:cover|cpu|mem|block|mutex)profile(?:rate|fraction)?)$/;
 const SWITCH =
   /^(?:[acnvx]|json|race|[am]san|cover|work|trimpath|buildvcs|modcacherw|linkshared|short|failfast|fullpath|benchmem|artifacts)$/;
-/** They decide which packages and files there are. */
+/** The flags that decide which packages and files there are, and that `go list` therefore needs too. */
 const OF_LISTING = /^(?:tags|race|[am]san|mod|modfile|compiler|buildvcs)$/;
 
-/** The work folder of the process that uses this path. */
+/** A path that leads each process to its own worker's work folder. */
 export const OWN_WORK = '/proc/self/fd/7';
 
 /**
- * The keys of Go's cache contain the folder of each package, and `-trimpath` would keep tests from finding their files.
- * Linux has a path that is the same in all runs and leads each worker to its own copy.
+ * A script that enters the project through `OWN_WORK`, a path that on Linux is the same in all runs. The keys of Go's
+ * cache contain the folder of each package, and `-trimpath` would keep tests from finding their files.
  */
 const STABLE_PATHS = `if [ -z "$QUORATE_TEST_REAL_PATHS" ] && [ -n "$_work" ] && exec 7<"$_work" && [ -d ${OWN_WORK}/project ]; then
   cd "${OWN_WORK}\${PWD#"$_work"}" && export PWD || exit
@@ -21,7 +21,10 @@ const STABLE_PATHS = `if [ -z "$QUORATE_TEST_REAL_PATHS" ] && [ -n "$_work" ] &&
   case $GOWORK in "$_work"/*) GOWORK=${OWN_WORK}\${GOWORK#"$_work"} ;; esac
 fi`;
 
-/** Go's index saves 0.4 s in each process. On a cluster, it is safe if all sources have times from `timesScript`. */
+/**
+ * A script that turns Go's index back on, which saves 0.4 s in each process. On a cluster, the index is safe if all
+ * sources have times from `timesScript`.
+ */
 const USE_INDEX = `case $GODEBUG in *goindex=0)
   TZ=UTC0 touch -t 199912312359.59 "$QUORATE_TEST_IN/time"
   [ -n "$(find "$_work/project" "$_work/outside" -name '*.go' -newer "$QUORATE_TEST_IN/time" 2>&1)" ] || GODEBUG=\${GODEBUG%goindex=0} ;;
@@ -60,22 +63,32 @@ export class GoCommand {
     }
   }
 
-  /** Starts each step. With `-C`, Go would resolve the links in the path. */
+  /**
+   * The script that starts each step. It changes the folder itself, because with `-C` Go would resolve the links in the
+   * path.
+   */
   get prelude(): string {
     return `${this.exports}\n${STABLE_PATHS}\n${USE_INDEX}\nstart=$PWD\ncd -- ${quote(this.flags.get('C') ?? '.')} || exit`;
   }
 
-  /** A flag that is unknown here may be one of a later Go, which would then take these for its packages. */
+  /**
+   * Whether the arguments for the tests may include packages. A flag that is unknown here may be one of a later Go,
+   * which would then read the words after it as packages.
+   */
   get mayHidePackages(): boolean {
     return this.packages.length === 0 && this.#forTests.some((word) => !word.startsWith('-'));
   }
 
+  /** Returns the command `go list` for the user's packages, with the flags that affect the listing. */
   list(mode: '-e -find' | '-deps -test', template: string): string {
     const flags = this.#own.flatMap(([name, word]) => (OF_LISTING.test(name) ? word : []));
     return `${this.#program} list ${mode} ${shellWords([...flags, '-f', template, ...this.packages])}`;
   }
 
-  /** @param overrides flags that follow those of the user, quoted for a shell */
+  /**
+   * Returns the command `go test` for these packages.
+   * @param overrides flags that follow those of the user, quoted for a shell
+   */
   test(packages: readonly string[], overrides: readonly string[]): string {
     const flags = shellWords(this.#own.flatMap(([name, word]) => (name === 'C' || name === 'v' ? [] : word)));
     return `${this.#program} test ${flags} ${overrides.join(' ')} ${shellWords([...packages, ...this.#forTests])}`;

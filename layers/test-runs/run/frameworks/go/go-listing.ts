@@ -5,24 +5,29 @@ import { NotDivided } from '../common/not-divided.ts';
 import type { GoCommand } from './go-command.ts';
 
 const FILES = ['TestGoFiles', 'XTestGoFiles'].map((field) => `{{range .${field}}}\nfile {{$.Dir}}/{{.}}{{end}}`);
-/** Follows each file with the lines that may declare a test, or the output of an example. */
+/**
+ * An awk program that follows each file name with the file's lines that may declare a test or the output of an example.
+ */
 const ADD_DECLARATIONS = `$1 != "file" { print; next }
 { path = substr($0, 6); print "file " (index(path, start) == 1 ? substr(path, length(start) + 1) : path)
   while ((getline line < path) > 0) if (line ~ /func[ \\t]+(Test|Fuzz|Example)/ || tolower(line) ~ /output:/) print " " line
   close(path) }`;
 const DECLARATION = /\bfunc\s+((?:Test|Fuzz|Example)(?!\p{Ll})[\p{L}\p{N}_]*)\s*\((?![\w ]*\*[\w.]*M\))/gu;
 
-/** A pattern such as `A/x|B` has the alternatives `A/x` and `B`. */
+/** An alternative in the value of `-run` or `-skip`. A pattern such as `A/x|B` has the alternatives `A/x` and `B`. */
 interface Alternative {
   readonly test: RE2JS;
-  /** One expression for each level. */
+  /** One expression for each level of subtests. */
   readonly subtests: readonly string[];
 }
 
 /** For each import path, the files of the selected tests by their names. */
 export type GoPackages = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
-/** It compiles nothing, so `TestMain` runs as often as with `go test`. A package outside of modules has no portable name. */
+/**
+ * Returns the script that lists the packages and their tests. It compiles nothing, so `TestMain` runs as often as with
+ * `go test`. The script fails for a package outside of modules, which has no portable name.
+ */
 export function listPackages(go: GoCommand): string {
   return `${go.prelude}
 ${go.list('-e -find', `package {{.ImportPath}}${FILES.join('')}`)} >"$QUORATE_TEST_IN/files" || exit
@@ -30,13 +35,17 @@ ${go.list('-e -find', `package {{.ImportPath}}${FILES.join('')}`)} >"$QUORATE_TE
   LC_ALL=C awk -v start="$start/" '${ADD_DECLARATIONS}' "$QUORATE_TEST_IN/files" >"$QUORATE_TEST_OUT/list"`;
 }
 
+/** Parses the output of `listPackages`. */
 export async function packagesIn(lines: AsyncIterable<string>, selection: GoSelection): Promise<GoPackages> {
   const packages = new Map<string, Map<string, string>>();
   let tests = new Map<string, string>();
   let file = '';
   let example = '';
   for await (const line of lines) {
-    if (line.startsWith('package ')) packages.set(line.slice('package '.length), (tests = new Map()));
+    if (line.startsWith('package ')) {
+      tests = new Map();
+      packages.set(line.slice('package '.length), tests);
+    }
     if (line.startsWith('file ')) {
       file = line.slice('file '.length);
       example = '';
@@ -49,7 +58,10 @@ export async function packagesIn(lines: AsyncIterable<string>, selection: GoSele
   return packages;
 }
 
-/** A package without selected tests runs too, because compiling it, its `init` or `TestMain` can fail. */
+/**
+ * Returns the tests of the packages. A package without selected tests is a test itself, because its compilation, its
+ * `init` or its `TestMain` can fail.
+ */
 export function listTests(packages: GoPackages, split: FrameworkRequest['split']): readonly Test[] {
   return [...packages].flatMap(([suite, files]): readonly Test[] => {
     if (files.size === 0) return [{ id: suite, suite, name: null, group: suite }];
@@ -63,7 +75,7 @@ export class GoSelection {
   readonly #run: readonly Alternative[];
   readonly #skip: readonly Alternative[];
 
-  /** @throws NotDivided */
+  /** @throws NotDivided if a pattern is invalid */
   constructor(run = '', skip = '') {
     this.#run = compileAlternatives(run);
     this.#skip = skip === '' ? [] : compileAlternatives(skip);
@@ -73,7 +85,10 @@ export class GoSelection {
     return firstMatch(this.#run, name) !== undefined && firstMatch(this.#skip, name)?.subtests.length !== 0;
   }
 
-  /** A value for `-run` that selects exactly these tests, and those of their subtests that the user has selected. */
+  /**
+   * Returns a value for `-run` that selects exactly these tests, and those of their subtests that the user has
+   * selected.
+   */
   narrowTo(names: readonly string[]): string {
     const patterns = this.#run.flatMap(({ test, subtests }) => {
       const matching = names.filter((name) => test.test(name));

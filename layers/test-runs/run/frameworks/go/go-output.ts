@@ -11,10 +11,16 @@ const FRAME = /^ *(?:===|---) (RUN|PAUSE|CONT|NAME|PASS|FAIL|SKIP):? +(\S*)(?: \
 const ENDS: Readonly<Record<string, CaseResult['status']>> = { pass: 'passed', fail: 'failed', skip: 'skipped' };
 const STATUSES: Readonly<Record<string, StartedCase['status']>> = { ...ENDS, pause: 'paused', cont: 'running' };
 
-/** `-failfast` makes a package stop early. Otherwise a test that it has not run is none, or `TestMain` has left it out. */
+/**
+ * What a package does after a failed test. `-failfast` makes it stop early. Otherwise, a listed test that the package
+ * has not run is no real test, or `TestMain` has left it out.
+ */
 type AfterFailure = 'continues' | 'stops';
 
-/** Reads the output of `go test -json`. @param exitCode null if it has not ended */
+/**
+ * Reads the output of `go test -json`.
+ * @param exitCode null if the process has not ended
+ */
 export async function readGoEvents(
   tests: readonly Test[],
   lines: AsyncIterable<string>,
@@ -40,6 +46,7 @@ export async function readGoEvents(
   return joinResults([...ran, { results: new Map(unbuilt) }]);
 }
 
+/** Collects the events of one package in one run of `go test`. */
 class PackageRun {
   readonly #tests: ReadonlyMap<string | null, Test>;
   readonly #afterFailure: AfterFailure;
@@ -47,7 +54,7 @@ class PackageRun {
   readonly #started = new Map<string, StartedCase>();
   #end: { readonly exitCode: number; readonly ms: number } | null = null;
   #hasRunAll = false;
-  /** It has no program, or that has not started yet. */
+  /** Whether the package's test program could not be built or has not started yet. */
   isBroken = true;
 
   constructor(tests: readonly Test[], afterFailure: AfterFailure) {
@@ -61,13 +68,14 @@ class PackageRun {
     // A test that the listing has missed still counts.
     const test = this.#tests.get(name.replace(/\/.*/, '')) ?? this.#tests.values().next().value;
     if (action === 'run' && test !== undefined) this.#started.set(name, this.#transcript.start(test, name));
-    const one = (this.#transcript.current = this.#started.get(name) ?? null);
+    const started = this.#started.get(name) ?? null;
+    this.#transcript.current = started;
     if (action === 'output') this.#print(output.replace(/\n$/, ''));
-    else if (one !== null) {
-      one.status = STATUSES[action] ?? one.status;
-      one.ms += ms;
+    else if (started !== null) {
+      started.status = STATUSES[action] ?? started.status;
+      started.ms += ms;
       // The time of a test does not include its parallel subtests.
-      if (action === 'pause') one.isNested = false;
+      if (action === 'pause') started.isNested = false;
     } else if (name === '' && action in ENDS) this.#end = { exitCode: action === 'fail' ? 1 : 0, ms };
   }
 
@@ -77,7 +85,10 @@ class PackageRun {
     else if (!FRAME.test(line)) this.#transcript.print(line);
   }
 
-  /** The time of the package is divided among its tests, whose own times may overlap and omit its setup. */
+  /**
+   * Returns the results so far. The time of the package is divided among its tests, whose own times may overlap and
+   * omit its setup.
+   */
   results(): BatchResults {
     const read = this.#transcript.conclude(this.#end?.exitCode ?? null);
     if (this.#end === null) return read;
@@ -92,7 +103,7 @@ class PackageRun {
   }
 }
 
-/** Reads what `go test` prints for people. It names the tests that pass only with `-v`. */
+/** Reads what `go test` prints for people, which names the passed tests only with `-v`. */
 export async function readGoText(lines: AsyncIterable<string>): Promise<readonly CaseResult[]> {
   const cases: CaseResult[] = [];
   const open = new Map<string, { status?: CaseResult['status']; ms: number; output: string }>();
@@ -111,7 +122,7 @@ export async function readGoText(lines: AsyncIterable<string>): Promise<readonly
   return cases.map((one) => ({ ...one, ...explainCase(one) }));
 }
 
-/** The details of a case that has failed or was skipped. */
+/** Returns the details of a case that has failed or was skipped. */
 export function explainCase(
   { suite, name, status, output }: CaseResult,
   others: readonly CaseResult[] = [],
@@ -130,7 +141,9 @@ export function explainCase(
   };
 }
 
-/** The line that explains a failure. `t.Log` looks like `t.Error`, so the last one is the best guess. */
+/**
+ * Returns the line that explains a failure. `t.Log` looks like `t.Error`, so the last logged line is the best guess.
+ */
 function reasonIn(output: string): string | undefined {
   const lines = output.split('\n').map((line) => line.trim());
   const testify = lines.find((line) => /^Error: +\t/.test(line))?.replace(/^Error:/, '');

@@ -13,16 +13,22 @@ import { type GoPackages, GoSelection, listPackages, listTests, packagesIn } fro
 import { explainCase, readGoEvents, readGoText } from './go-output.ts';
 import { mergeProfiles, SAVE_PROFILE } from './merge-profiles.ts';
 
-/** The names of the tests of one process. Linux allows 128 KiB in one argument. */
+/** The most bytes in the names of the tests of one process. Linux allows 128 KiB in one argument. */
 const NAMES_BYTES = 64 * 1024;
-/** Go has no such flag or variable, but suites and libraries agree on these words. */
+/**
+ * The flags, and below the variables, that ask to update files. Go defines none, but suites and libraries agree on
+ * these words.
+ */
 const UPDATE_FLAG = /^--?[\w.-]*(?:update|golden|regen|rewrite|overwrite|record|bless)[\w.-]*(?:$|=(?!false$|0$))/i;
 const UPDATE_VARIABLE = /^(?:\w+_)?(?:UPDATE_(?:SNAPS|SNAPSHOTS?|GOLDENS?|GOLDEN_FILES)|GOLDEN_UPDATE|UPDATE)$/;
 
-/** With an empty cache, each further worker compiles the standard library and all dependencies. */
+/**
+ * The start time of a batch with an empty cache, with which each further worker compiles the standard library and all
+ * dependencies.
+ */
 const COLD_STARTUP_MS = 20_000;
 const NOTE_COLD_CACHE = `[ "$GOCACHE" != "$_work/cache/go-build" ] || [ -d "$GOCACHE-programs" ] || : >"$QUORATE_TEST_OUT/cold"`;
-/** The event of plugin-events.ts for `-failfast`. */
+/** A script that writes the `limit` event of plugin-events.ts for `-failfast`. */
 const LIMIT_FAILURES = `echo '{"event":"limit","failures":1}' >"$QUORATE_TEST_OUT/events.jsonl"`;
 
 const UNDIVIDED_FLAG = /^(?:[con]|exec|overlay|list|bench|fuzz|trace|(?:cpu|mem|block|mutex)profile)$/;
@@ -91,7 +97,7 @@ export async function detectGo(request: FrameworkRequest): Promise<Framework | n
   };
 }
 
-/** `go env -w` stores them in the user's home folder, which a cluster lacks. */
+/** Returns the flags that `go env -w` has stored in the user's home folder, which a cluster lacks. */
 function storedFlags(env: NodeJS.ProcessEnv): string {
   const options = { cwd: '/', env: { ...env, GOTOOLCHAIN: 'local' }, encoding: 'utf8' } as const;
   const { status, stdout } = spawnSync('go', ['env', 'GOFLAGS'], options);
@@ -119,16 +125,19 @@ function splitIntoProcesses(batch: readonly Test[], packages: GoPackages): reado
 }
 
 /**
- * Sets `$programs` to a folder in the cache. Go does not link a program again if the one there has its build id, which
- * saves half the time of a short suite. That needs Go 1.21, and the id does not cover the libraries that cgo links.
- * A step that was killed may have left a part of a program. The files of a restored cache look decades old.
+ * Wraps a script, and sets `$programs` to a folder in the cache. Go does not link a program again if the one there has
+ * its build id, which saves half the time of a short suite. That needs Go 1.21, and is off with cgo, because the id
+ * does not cover the libraries that cgo links.
+ *
+ * The folder is emptied unless it is marked as complete, because a step that was killed may have left a part of a
+ * program. The files of a restored cache look decades old, so they are touched before old programs are removed.
  */
 function keepingPrograms(go: GoCommand, script: string): string {
-  const obstacle =
+  const unsupportedTemplate =
     '{{if or (lt (len context.ReleaseTags) 21) (and (not .Standard) (or .CgoFiles .SwigFiles .SwigCXXFiles))}}x{{end}}';
   return `programs=$_work/cache/go-build-programs
 if [ "$QUORATE_TEST_CACHE" = "$_work/cache" ] && mkdir -p "$programs" &&
-  found=$(${go.list('-deps -test', obstacle)}) && [ -z "$found" ]; then
+  found=$(${go.list('-deps -test', unsupportedTemplate)}) && [ -z "$found" ]; then
   rm "$programs/complete" 2>/dev/null || rm -f "$programs"/*
   find "$programs" -type f -mtime +3650 -exec touch {} + && find "$programs" -type f -mtime +0 -exec rm {} + || exit
 else programs=; fi
@@ -138,7 +147,7 @@ ${script}
 
 function scriptOf(
   { tests, isWhole }: Process,
-  at: number,
+  index: number,
   { go, selection, seed }: { readonly go: GoCommand; readonly selection: GoSelection; readonly seed: number },
 ): string {
   // With `-count`, Go never reports a cached result.
@@ -150,12 +159,12 @@ function scriptOf(
   // A retry in another order would hide the failure that shuffling has found.
   if (go.flags.get('shuffle') === 'on') flags.push(`-shuffle=${seed}`);
   if (go.flags.entries().some(([name, value]) => name.startsWith('cover') && value !== 'false'))
-    flags.push(`-coverprofile="$QUORATE_TEST_OUT/coverage-${at}.out"`);
+    flags.push(`-coverprofile="$QUORATE_TEST_OUT/coverage-${index}.out"`);
   const packages = [...new Set(tests.map(({ suite }) => suite))];
   // Go rejects programs with equal names in one folder.
   const names = new Set(packages.map((path) => basename(path.replace(/\/v(?![01]$)\d+$/, ''))));
   if (names.size === packages.length) flags.push('${programs:+"-o=$programs/"}');
   // Go omits debug information by itself only without `-o`.
   if (!go.flags.has('ldflags')) flags.push('${programs:+"-ldflags=-s -w"}');
-  return `${logged(go.test(packages, flags), `${at}`)} || failed=$?`;
+  return `${logged(go.test(packages, flags), `${index}`)} || failed=$?`;
 }

@@ -4,7 +4,7 @@ import type { GoCommand } from './go-command.ts';
 
 const PART = 'final-profile';
 
-/** Adds up the hits of each block. With `-coverpkg`, each package repeats the blocks of all others. */
+/** A command that adds up the hits of each block. With `-coverpkg`, each package repeats the blocks of all others. */
 const MERGE = `LC_ALL=C awk '/^mode: / { mode = $2; next }
 { block = $0; if (!sub(/ [0-9]+$/, "", block) || block !~ / [0-9]+$/) next
   if (!(block in hits)) order[count++] = block
@@ -12,12 +12,18 @@ const MERGE = `LC_ALL=C awk '/^mode: / { mode = $2; next }
 END { if (mode != "") print "mode: " mode
   for (at = 0; at < count; at++) printf "%s %.0f\\n", order[at], (mode == "set" && hits[order[at]] > 1 ? 1 : hits[order[at]]) }'`;
 
-/** Follows the processes of a batch. Go leaves no profile if it cannot build the packages. */
+/**
+ * A script that saves the merged profile after the processes of a batch. Go leaves no profile if it cannot build the
+ * packages.
+ */
 export const SAVE_PROFILE = `cat "$QUORATE_TEST_OUT"/coverage-*.out 2>/dev/null | ${MERGE} >"$QUORATE_TEST_IN/profile" &&
   gzip "$QUORATE_TEST_IN/profile" && base64 <"$QUORATE_TEST_IN/profile.gz" >"$QUORATE_TEST_IN/encoded" &&
   mv "$QUORATE_TEST_IN/encoded" "$QUORATE_TEST_OUT/${PART}" || exit`;
 
-/** Writes the profiles of all batches to the file that `-coverprofile` names. */
+/**
+ * Returns the step that writes the profiles of all batches to the file that `-coverprofile` names, or null if there are
+ * none.
+ */
 export function mergeProfiles({ flags }: GoCommand, parts: readonly FinalPart[]): Step | null {
   const saved = parts.flatMap((part) => part[PART] ?? []);
   if (saved.length === 0) return null;

@@ -1,9 +1,12 @@
 import type { Test } from '../../../../../src/testing/test.ts';
 import type { TestPatterns } from '../../settings/settings.ts';
 
-/** In a regular expression: `\(module@execution\)` or `\(:task\)`. */
+/** Finds the execution in the source of a regular expression, as in `\(module@execution\)` or `\(:task\)`. */
 const NAMED_EXECUTION = /(?<=\\\()[\w.\\-]*[@:][\w.:\\-]+(?=\\\))/g;
-/** In a regular expression: a character that only an execution can match, because no class name has it. */
+/**
+ * Finds a character in the source of a regular expression that only an execution can match, because no class name has
+ * it.
+ */
 const ABOUT_EXECUTION = /\\\(|\[\(\]|@|(?<!\(\?):/;
 /** An expression that is plain up to the parenthesis, so that this first part must match the class. */
 const CLASS_BEFORE_EXECUTION = /^(\^?(?:[\w.]|\\\.)+) \\\([^|]*$/;
@@ -27,7 +30,9 @@ export class ExecutionFilter {
     this.#exclusions = exclude.map((source) => new RegExp(source));
   }
 
-  /** Whether a filter may select the class only by one of its executions. The class has to run to find that out. */
+  /**
+   * Returns whether a filter may select the class only by one of its executions. The class has to run to find that out.
+   */
   isUndecided(className: string): boolean {
     if (this.#filters.some((filter) => filter.test(className))) return false;
     return this.#filters.some(({ source }) => {
@@ -36,7 +41,7 @@ export class ExecutionFilter {
     });
   }
 
-  /** The ids that need not run at all, because an exclusion matches them and names their execution in full. */
+  /** Returns the ids that need not run at all, because an exclusion matches them and names their execution in full. */
   excludedIds(tests: readonly Test[]): readonly string[] {
     return this.#exclusions.flatMap((pattern) => {
       const executions = pattern.source.match(NAMED_EXECUTION)?.map((name) => name.replaceAll('\\', '')) ?? [];
@@ -45,12 +50,15 @@ export class ExecutionFilter {
     });
   }
 
-  /** Whether the results of an execution count. @param all the executions of its batch */
-  counts(one: Execution, all: readonly Execution[]): boolean {
-    const matches = (pattern: RegExp): boolean => pattern.test(idOf(one));
+  /**
+   * Returns whether the results of an execution count.
+   * @param all the executions of its batch
+   */
+  counts(candidate: Execution, all: readonly Execution[]): boolean {
+    const matches = (pattern: RegExp): boolean => pattern.test(idOf(candidate));
     const isRepeated = (): boolean =>
-      all.some(({ className, execution }) => className === one.className && execution !== one.execution);
-    if (this.isUndecided(one.className) && !this.#filters.some(matches)) {
+      all.some(({ className, execution }) => className === candidate.className && execution !== candidate.execution);
+    if (this.isUndecided(candidate.className) && !this.#filters.some(matches)) {
       // A filter for classes may have selected a suite class, whose members are reported under their own names.
       return this.#filters.some(({ source }) => !ABOUT_EXECUTION.test(source)) && !isRepeated();
     }

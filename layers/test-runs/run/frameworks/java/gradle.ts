@@ -13,9 +13,12 @@ import { type ClassRun, type JavaCase, javaSuite, type JavaTool, type Observed, 
 
 const INIT_SCRIPT = readFileSync(new URL('../plugins/quorate.gradle', import.meta.url), 'utf8');
 
-/** A daemon serves the next batch of its worker, and ends soon after the run. */
+/** How long an idle daemon lives. It should serve the next batch of its worker, and end soon after the run. */
 const DAEMON_IDLE_MS = 20_000;
-/** Unlike flags, properties do no harm to versions that lack them. A cached configuration would lack the listeners. */
+/**
+ * The arguments that are added to the user's command. The configuration cache is off, because a cached configuration
+ * would lack the listeners. Unlike flags, properties do no harm to versions that lack them.
+ */
 const FLAGS = [
   '--init-script "$QUORATE_TEST_IN/quorate.gradle"',
   '-Dorg.gradle.configuration-cache=false',
@@ -73,6 +76,7 @@ export async function detectGradle(request: FrameworkRequest): Promise<Framework
   return { ...javaSuite(GRADLE, request), conclude: checkRequiredTasks };
 }
 
+/** Returns a failing step if a task that requires tests has found none in any batch, and otherwise null. */
 function checkRequiredTasks(parts: readonly Readonly<Record<string, string>>[]): Step | null {
   const lines = new Set(parts.flatMap((part) => part['final']?.split('\n') ?? []));
   const required = [...lines].flatMap((line) => /^required (.*)/.exec(line)?.[1] ?? []);
@@ -100,7 +104,7 @@ export async function readGradleEvents(result: StepResult): Promise<Observed> {
   const hasCrashed = CRASH.test(result.output);
   // Gradle also reports the end of a class whose JVM has crashed.
   const running = all.filter(({ name, isRunning }) => name !== '' && (isRunning || hasCrashed)).map(({ name }) => name);
-  // Only their order distinguishes equally named cases, and tasks may run in parallel.
+  // The runs are sorted, because only their order distinguishes equally named cases, and tasks may run in parallel.
   const sorted = [...classes.keys()].toSorted().flatMap((key) => classes.get(key) ?? []);
   return { classes: sorted, running, hasCrashed, ...(isDamaged && { damage: 'the Gradle event file is damaged' }) };
 }

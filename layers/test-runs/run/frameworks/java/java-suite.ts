@@ -18,34 +18,36 @@ import { ExecutionFilter } from './executions.ts';
 const OTHER_CLASSES = 'other classes';
 const ALL_CLASSES = 'all classes';
 const TEST_SOURCE = /^\/src\/\w{0,99}[tT]est\/(?:java|kotlin|groovy)\/(?<path>[\w/]+)\.(?:java|kt|groovy)$/;
-/** It includes compiling. */
+/** A first guess of the start of a batch, including the compilation. */
 const STARTUP_MS = 15_000;
 
-/** `method`: its name in the code, if it has another one for display. */
+/** A case of a Java test. `method` is its name in the code, if the case has another name for display. */
 export type JavaCase = CaseResult & { readonly method?: string };
 
 /** One execution of a class. */
 export interface ClassRun {
   readonly name: string;
   readonly execution: string;
-  /** `all`: the plugin could not exclude the classes of other batches. */
+  /** Which classes the execution has run. It is `all` if the plugin could not exclude the classes of other batches. */
   readonly scope: 'selected' | 'all';
-  /** Unlike the times of its cases, it includes `@BeforeAll`. */
+  /** The time of the class. Unlike the times of its cases, it includes `@BeforeAll`. */
   ms: number;
   readonly cases: JavaCase[];
 }
 
+/** What the reports and the log of a build show about its tests. */
 export interface Observed {
   readonly classes: readonly ClassRun[];
   /** The classes with an execution that has started and not ended, in that order. */
   readonly running: readonly string[];
   readonly hasCrashed: boolean;
-  /** The log reports a failure of the tests, whatever the exit code. */
+  /** Whether the log reports a failure of the tests, whatever the exit code. */
   readonly hasFailed?: boolean;
   /** Why cases are missing. */
   readonly damage?: string;
 }
 
+/** The parts in which Maven and Gradle differ. */
 export interface JavaTool {
   readonly name: string;
   /** An expression of `find` for the files that configure the build. */
@@ -54,17 +56,20 @@ export interface JavaTool {
   findObstacle(buildFiles: string): string | undefined;
   /** Whether the plugin will run all classes in any batch, so that there must be only one. */
   needsOneBatch?(buildFiles: string): boolean;
-  /** Returns the classes that the command may select. @throws NotDivided */
+  /**
+   * Returns the classes that the command may select.
+   * @throws NotDivided if they are not worth dividing
+   */
   narrow?(classes: readonly Test[]): readonly Test[];
-  /** Runs the command with the plugin. */
+  /** Returns the step that runs the command with the plugin. */
   step(command: readonly string[]): Step;
-  /** The file `command.log` has the output. */
+  /** Reads what a step has done so far. Its output is in the file `command.log`. */
   observe(result: StepResult): Promise<Observed>;
-  /** @param method null for the whole class */
+  /** Returns the arguments that run one method, or the whole class if `method` is null. */
   selectorOf(className: string, method: string | null): readonly string[];
 }
 
-/** What Maven and Gradle have in common. */
+/** Returns the framework for a command of Maven or Gradle. */
 export function javaSuite(tool: JavaTool, { command, needsList = false, patterns }: FrameworkRequest): Framework {
   const filter = new ExecutionFilter(patterns);
   let hasRun = false;
@@ -82,8 +87,8 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
     async readList(result) {
       listed = await readClasses(result);
       const build = (await Array.fromAsync(readStepLines(result, 'build'))).join('\n');
-      const obstacle = listed.length === 0 ? 'src/test has no classes' : tool.findObstacle(build);
-      if (obstacle !== undefined) throw new NotDivided(obstacle, observerOf(tool));
+      const reason = listed.length === 0 ? 'src/test has no classes' : tool.findObstacle(build);
+      if (reason !== undefined) throw new NotDivided(reason, observerOf(tool));
       listed = tool.narrow?.(listed) ?? listed;
       const tests = [...listed, { id: OTHER_CLASSES, suite: OTHER_CLASSES, name: null, group: '.' }];
       return tool.needsOneBatch?.(build) ? tests.map((test) => ({ ...test, unit: ALL_CLASSES })) : tests;
@@ -113,12 +118,12 @@ export function observerOf(tool: JavaTool): Observer {
   };
 }
 
-/** The group of a class is its module. Classes with the same name are one test. */
+/** Returns a test for each listed class, whose group is its module. Classes with the same name are one test. */
 export async function readClasses(result: StepResult): Promise<readonly Test[]> {
   const classes = (await listedLines(result)).flatMap((file) => {
-    const at = Math.max(file.indexOf('/src/'), 0);
-    const suite = TEST_SOURCE.exec(file.slice(at))?.groups?.['path']?.replaceAll('/', '.') ?? '';
-    return suite === '' ? [] : [{ id: suite, suite, name: null, group: file.slice(0, at) }];
+    const moduleEnd = Math.max(file.indexOf('/src/'), 0);
+    const suite = TEST_SOURCE.exec(file.slice(moduleEnd))?.groups?.['path']?.replaceAll('/', '.') ?? '';
+    return suite === '' ? [] : [{ id: suite, suite, name: null, group: file.slice(0, moduleEnd) }];
   });
   return [...new Map(classes.map((test) => [test.id, test])).values()];
 }
@@ -138,7 +143,8 @@ async function readBatch(
   const hasStopped = step.exitCode !== 0 || (continues && hasCrashed);
   const known = suitesOf(listed);
   const testOf = (name: string): string => (known.has(outerClass(name)) ? outerClass(name) : OTHER_CLASSES);
-  // Helpers and excluded classes have no cases, nor have those of the modules after a failure.
+  // Every test starts with an empty result, because helpers, excluded classes and the classes of the modules after a
+  // failure have no cases.
   const results = new Map(batch.map(({ id }) => [id, { ms: 0, cases: [] as CaseResult[] }]));
   const executions = classes.map((run) => ({ ...run, className: outerClass(run.name) }));
   for (const { name, execution, scope, ms, cases } of executions.filter((one) => filter.counts(one, executions))) {
@@ -170,7 +176,8 @@ async function readBatch(
   // A crash has no execution, so only a build that reaches its end shows that it was flaky.
   if (hasCrashed && last !== undefined)
     results.get(last)?.cases.push({ ...outsideCase(last, 'the JVM ended during this class'), output: step.output });
-  // The other classes run again if these failures are excused, but these may also have further executions.
+  // If these failures are excused, the other classes run again. The failed classes may have further executions too, so
+  // each gets a case that says so.
   const message = 'the build has stopped at a failure in this class, so its later parts have not run';
   for (const [id, { cases }] of results.entries().filter(([, result]) => hasFailure(result)))
     cases.push({ ...outsideCase(id, message), name: 'the build', isSummary: true });
@@ -178,8 +185,8 @@ async function readBatch(
 }
 
 /**
- * Adds the selector, and marks the cases that stand for `@BeforeAll` or `@AfterAll`.
- * @param execution absent if the case cannot be omitted
+ * Adds the selector to a failed case, and marks the cases that stand for `@BeforeAll` or `@AfterAll`.
+ * @param execution the case's execution, which is absent if the case cannot be omitted
  */
 function completeCase(tool: JavaTool, { method, ...one }: JavaCase, execution?: string): CaseResult {
   const { suite, name, status } = one;

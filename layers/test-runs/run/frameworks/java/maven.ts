@@ -19,26 +19,32 @@ const FLAG_WITH_VALUE =
   /^(?:-(?:[PDTfst]|pl|rf|gs)|--(?:activate-profiles|define|threads|file|settings|projects|resume-from))$/;
 const UP_TO_TEST = /^(?:clean|validate|compile|test-compile|test)$/;
 const UNDIVIDED_FLAG = /^(?:-DskipTests$|-fn$|--fail-never)/;
-/** The classes of TestNG may depend on each other. The others apply to all classes together. */
+/**
+ * The settings that rule out batches. The classes of TestNG may depend on each other, and the other settings apply to
+ * all classes together.
+ */
 const UNDIVIDED_SETTING =
   /(?:testng|suiteXmlFiles|dependenciesToScan|(?:failOnFlakeCount|skipAfterFailureCount)(?=[>=][^0\s])|(?:failIfNoTests|testFailureIgnore|maven\.test\.failure\.ignore)(?=[>=]true| ))/;
 
-/** These ask only that some test runs. A single batch can check that, and then filters and the quarantine still apply. */
+/**
+ * The settings that ask only that some test runs. A single batch can check that, and then filters and the quarantine
+ * still apply.
+ */
 const NEEDS_ANY_TEST = /(?<=^|\s)-Dtest=\S*|failIfNoTests(?=[>=]true|\s|$)/g;
 
 const SPECIFIES_TESTS = '-Dtest=';
 const PRINT_FIRST_ERROR = `grep -m 1 -F '[ERROR]' "$log"`;
 
 const CLASS_START = /^(?:\[INFO\] )?Running (?<name>[^\s(]+)$/;
-/** Surefire before 2.19 does not name the class. */
+/** The log line at the end of a class. Surefire before 2.19 does not name the class in it. */
 const CLASS_END = /Tests run: [\w ,:]{1,100} Time elapsed: (?<seconds>[\d.]+)?(?:.{1,40} in (?<name>[^\s(]+))?/;
 const FORK_FAILURE = /forked VM terminated|^\[ERROR\].*(?:in the fork|in starting fork)/;
 const ANY_FAILURE = /for the individual test results/;
 const REPORT = /^(?<scope>selected|all)-\d+-?(?<execution>[^/]*)\/TEST-(?<name>[^/-]*)(?:-[^/]*)?\.xml$/;
 
 /**
- * Maven judges its results by their times, which copies do not keep. The mark is in the project, so it disappears when
- * the copy is restored.
+ * A script that makes copied build results look old, once for each copy. Maven judges its results by their times, which
+ * copies do not keep. The mark that this was done is in the project, so it disappears when the copy is restored.
  */
 const EXPIRE_COPIED_RESULTS = `if [ ! -e target/maven-status/quorate ]; then
   find . -type f \\( -path '*/target/*' -o -name '*.class' \\) ! -path '*/src/*' -exec touch -t 199001010000 {} +
@@ -48,7 +54,7 @@ fi`;
 const MAVEN: JavaTool = {
   name: 'maven',
   buildFiles: '-name pom.xml -o -name maven.config',
-  findObstacle,
+  findObstacle: findReasonInPoms,
   step: stepWithExtension,
   observe: readSurefireReports,
   selectorOf: (className, method) => [`-Dtest=${className}${method === null ? '' : `#${method}`}`],
@@ -63,24 +69,27 @@ export async function detectMaven(request: FrameworkRequest): Promise<Framework 
   const options = [...args, env?.['MAVEN_OPTS'], env?.['MAVEN_ARGS'], ...configured];
   if (options.join(' ').includes('maven.ext.class.path')) throw new NotDivided('it sets maven.ext.class.path');
   const relevant = (text: string): string => (needsList ? text.replaceAll(NEEDS_ANY_TEST, '-D') : text);
-  const obstacle = findObstacleInArguments(args.map(relevant));
-  if (obstacle !== undefined) throw new NotDivided(obstacle, observerOf(MAVEN));
+  const reason = findReasonInArguments(args.map(relevant));
+  if (reason !== undefined) throw new NotDivided(reason, observerOf(MAVEN));
   const tool: JavaTool = {
     ...MAVEN,
     step(words) {
       const step = stepWithExtension(words);
       return isFollowed ? { ...step, files: { ...step.files, followed: '' } } : step;
     },
-    findObstacle: (poms) => findObstacle(relevant(poms)),
+    findObstacle: (poms) => findReasonInPoms(relevant(poms)),
     needsOneBatch: (poms) => [...args, poms].some((text) => relevant(text) !== text),
   };
-  // The log shows which class is running.
+  // The flag -q is removed, because only the log shows which class is running.
   const verbose = { ...request, command: command.filter((word) => word !== '-q' && word !== '--quiet') };
   const specified = args.findLast((word) => word.startsWith(SPECIFIES_TESTS))?.slice(SPECIFIES_TESTS.length);
   return specified === undefined || needsList ? javaSuite(tool, verbose) : specifiedSuite(tool, verbose, specified);
 }
 
-/** @param specified the value of `-Dtest` */
+/**
+ * Returns the framework for a command that selects its tests with `-Dtest`.
+ * @param specified the value of `-Dtest`
+ */
 function specifiedSuite(tool: JavaTool, request: FrameworkRequest, specified: string): Framework {
   const narrowed: JavaTool = {
     ...tool,
@@ -99,7 +108,8 @@ function specifiedSuite(tool: JavaTool, request: FrameworkRequest, specified: st
   return { ...javaSuite(narrowed, request), conclude: (parts) => (hasEmptyExecution(parts) ? unchanged : null) };
 }
 
-function findObstacleInArguments(args: readonly string[]): string | undefined {
+/** Returns why the arguments rule out batches, if they do. */
+function findReasonInArguments(args: readonly string[]): string | undefined {
   const goals = args.filter((word, at) => !word.startsWith('-') && !FLAG_WITH_VALUE.test(args[at - 1] ?? ''));
   if (!goals.includes('test') || !goals.every((goal) => UP_TO_TEST.test(goal)))
     return 'only the phase `test` is divided';
@@ -107,7 +117,8 @@ function findObstacleInArguments(args: readonly string[]): string | undefined {
   return flag && `it uses ${flag}`;
 }
 
-function findObstacle(poms: string): string | undefined {
+/** Returns why the build files rule out batches, if they do. */
+function findReasonInPoms(poms: string): string | undefined {
   const setting = UNDIVIDED_SETTING.exec(poms)?.[0];
   if (setting !== undefined) return `the build uses ${setting}`;
   const [goal] = poms
@@ -168,7 +179,10 @@ async function readLog(result: StepResult): Promise<Omit<Observed, 'classes'> & 
     hasCrashed ||= FORK_FAILURE.test(line);
     hasFailed ||= ANY_FAILURE.test(line);
     const started = CLASS_START.exec(line)?.groups?.['name'];
-    if (started !== undefined) running.push((last = started));
+    if (started !== undefined) {
+      last = started;
+      running.push(started);
+    }
     const end = CLASS_END.exec(line)?.groups;
     if (end === undefined) continue;
     const { name = last, seconds } = end;

@@ -1,8 +1,8 @@
 import type { FinalPart } from '../common/framework.ts';
 
 /**
- * Whether this value of `-Dtest` may select the class. The answer only decides which classes are worth a batch: Surefire
- * applies the value itself, and a class that is not listed runs with the other classes.
+ * Returns whether this value of `-Dtest` may select the class. The answer only decides which classes are worth a batch:
+ * Surefire applies the value itself, and a class that is not listed runs with the other classes.
  */
 export function maySelect(value: string, className: string): boolean {
   const wanted = value.split(',').flatMap((pattern) => (pattern.trim().startsWith('!') ? [] : pattern.trim()));
@@ -18,8 +18,9 @@ function expressionOf(pattern: string): RegExp {
 }
 
 /**
- * Surefire fails an execution in which `-Dtest` selects nothing, which no single batch can know. So the extension turns
- * that check off, and leaves a file for each such execution that says whether it has run a case.
+ * Returns whether some execution has run no case in any batch. Surefire fails an execution in which `-Dtest` selects
+ * nothing, which no single batch can know. So the extension turns that check off, and leaves a file for each such
+ * execution that says whether it has run a case.
  */
 export function hasEmptyExecution(parts: readonly FinalPart[]): boolean {
   const files = parts.flatMap((part) => Object.entries(part));

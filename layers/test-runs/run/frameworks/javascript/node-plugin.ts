@@ -26,10 +26,13 @@ const PLUGINS = {
 };
 
 export const JAVASCRIPT_FRAMEWORK = /^(vitest|jest|mocha|playwright|node)$/;
-/** Unlike those of the other tools, this file does not have the name of its tool. */
+/** The path of Playwright's program. Unlike the programs of the other tools, it is not named after its tool. */
 const PLAYWRIGHT_PROGRAM = /\/(@playwright\/test|playwright)\/cli\.js$/;
 
-/** In a folder with this name, the plugins are neither compiled nor part of the coverage. */
+/**
+ * A script that moves the plugins into a folder named `node_modules`, where they are neither compiled nor part of the
+ * coverage.
+ */
 const INSTALL = `mkdir "$QUORATE_TEST_IN/node_modules" && mv "$QUORATE_TEST_IN"/*.[cm]js "$QUORATE_TEST_IN/node_modules" || exit`;
 const PRELOAD = String.raw`" --require \"$QUORATE_TEST_IN/node_modules/preload.cjs\""`;
 const SET_OPTIONS = `export NODE_OPTIONS="$NODE_OPTIONS"${PRELOAD}`;
@@ -39,7 +42,10 @@ const NO_COVERAGE: Step = {
   script: "echo 'no batch has returned its coverage, so the thresholds are not met'; exit 1",
 };
 
-/** As in the scripts of a package, the programs of the workspaces above it are found too. */
+/**
+ * A script that puts the programs of the package on PATH. As in the scripts of a package, the programs of the
+ * workspaces above it are found too.
+ */
 export const SET_PATH = `folder=$PWD programs=
 while [ -n "$folder" ]; do programs=$programs$folder/node_modules/.bin: folder=\${folder%/*}; done
 export PATH="$programs$PATH"`;
@@ -54,7 +60,7 @@ const Listing = z.object({
   hasCostlyStart: z.literal(true).exactOptional(),
   startupMs: z.number().exactOptional(),
   allowsEmpty: z.literal(true).exactOptional(),
-  /** Batches leave the coverage thresholds to the step that merges their data. */
+  /** Whether batches leave the coverage thresholds to the step that merges their data. */
   defersThresholds: z.literal(true).exactOptional(),
   playwright: z
     .object({
@@ -66,21 +72,24 @@ const Listing = z.object({
       owners: z.record(z.string(), z.string()),
     })
     .exactOptional(),
-  /** Only of node: how many of its arguments name files, and whether it reads them as globs. */
+  /**
+   * How many arguments of `node --test` name files, and whether it reads them as globs. Other tools do not set this.
+   */
   paths: z.object({ count: z.number(), areGlobs: z.boolean() }).exactOptional(),
 });
 export type Listing = z.infer<typeof Listing>;
 
+/** The scripts and options from which `pluginSteps` builds the steps of a JavaScript framework. */
 export interface NodePlugin {
   readonly split: FrameworkRequest['split'];
-  /** The plugin finds them in `batch.options`. */
+  /** The options that the plugin finds in `batch.options`. */
   readonly options?: Readonly<Record<string, unknown>>;
   readonly list: string;
-  /** Absent: the script that lists. */
+  /** Returns the step for a batch. If this is absent, batches run the script that lists. */
   readonly run?: (tests: readonly Test[], listing: Listing) => Step;
-  /** A script that merges the `final*` files of the batches, which it finds as `$QUORATE_TEST_IN/part-N`. */
+  /** Returns a script that merges the `final*` files of the batches, which it finds as `$QUORATE_TEST_IN/part-N`. */
   readonly merge?: (listing: Listing) => string;
-  /** If so, the script that lists also runs as `Framework.findPorts`. */
+  /** Returns whether batches start servers. If so, the script that lists also runs as `Framework.findPorts`. */
   readonly startsServers?: (listing: Listing) => boolean;
 }
 
@@ -88,29 +97,37 @@ export interface NodeInvocation {
   /** A script that starts the framework. Its arguments may be appended. */
   readonly start: string;
   readonly args: readonly string[];
-  /** The command is a script of the user, which may start the framework more than once. */
+  /** Whether the command is a script of the user, which may start the framework more than once. */
   readonly isWrapped: boolean;
 }
 
+/** Reports the cases of a JavaScript framework whose command runs whole. */
 export const OBSERVER: Observer = {
   step: (command, whole) => withPlugins({ script: startOf(command) }, { whole }),
 };
 
-/** Precedes any script, and reports the cases of mocha, jest, vitest and Playwright in it as those of one test. */
+/**
+ * Returns a script to put before any other one, so that the cases of mocha, jest, vitest and Playwright in that are
+ * reported as those of one test.
+ */
 export function observeJavaScript(test: string): Required<Pick<Step, 'script' | 'files'>> {
   return withPlugins({ script: SET_OPTIONS }, { whole: test });
 }
 
-/** @param request what batch.cjs reads */
+/**
+ * Adds the plugins to a step.
+ * @param request the content of `batch.json`, which batch.cjs reads
+ */
 export function withPlugins({ script, files }: Step, request: object): Required<Pick<Step, 'script' | 'files'>> {
   return { script: `${INSTALL}\n${script}`, files: { ...PLUGINS, ...files, 'batch.json': JSON.stringify(request) } };
 }
 
+/** Returns the text that gives a listing process its batch (see `Framework.select`). */
 export function selectionOf(tests: readonly Test[]): string {
   return JSON.stringify(tests.map(({ id, group, unit, omits }) => ({ id, group, unit, omits })));
 }
 
-/** The steps of a framework whose plugin uses batch.cjs. */
+/** Returns the steps of a framework whose plugin uses batch.cjs. */
 export function pluginSteps(plugin: NodePlugin): Omit<Framework, 'name' | 'startupMs'> {
   const { list, run, merge, startsServers, ...request } = plugin;
   let listing: Listing = { notices: [] };
@@ -153,13 +170,20 @@ async function readListing(result: StepResult): Promise<Listing> {
   return first ?? { notices: [], undivided: 'it does not list its tests' };
 }
 
-/** The value of the last of these flags; empty for a switch at the end. */
+/**
+ * Returns the value of the last matching flag, or undefined if there is none. A switch at the end has an empty value.
+ */
 export function lastFlagValue(args: readonly string[], flag: RegExp): string | undefined {
-  const at = args.findLastIndex((word) => flag.test(word.replace(/=.*/s, '')));
-  return at < 0 ? undefined : (/=(.*)/s.exec(args[at] ?? '')?.[1] ?? args[at + 1] ?? '');
+  const index = args.findLastIndex((word) => flag.test(word.replace(/=.*/s, '')));
+  if (index < 0) return undefined;
+  const inlineValue = /=(.*)/s.exec(args[index] ?? '')?.[1];
+  return inlineValue ?? args[index + 1] ?? '';
 }
 
-/** Finds a tool of JavaScript in a command. @throws NotDivided if it has one of the `undivided` flags */
+/**
+ * Finds a JavaScript tool in a command, and returns null if the command does not start it.
+ * @throws NotDivided if the command has one of the `undivided` flags
+ */
 export function findNodeTool(request: FrameworkRequest, tool: string, undivided: RegExp): NodeInvocation | null {
   const { command, folder, name } = request;
   const named = command.map((word) => (PLAYWRIGHT_PROGRAM.test(word) ? 'playwright' : word));
@@ -178,7 +202,10 @@ export function findNodeTool(request: FrameworkRequest, tool: string, undivided:
   return { start, args: args.filter((word) => !separator.includes(word)), isWrapped: found === null };
 }
 
-/** The preload is also added to the options that `env` or `cross-env` set. */
+/**
+ * Returns the script that starts a command with the preload, which is also added to the options that `env` or
+ * `cross-env` set.
+ */
 function startOf(command: readonly string[]): string {
   const words = command.map((word) => quote(word) + (word.startsWith('NODE_OPTIONS=') ? PRELOAD : ''));
   return `${SET_PATH}\n${SET_OPTIONS}\n${words.join(' ')}`;

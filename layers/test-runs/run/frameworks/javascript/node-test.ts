@@ -7,14 +7,14 @@ import { lastFlagValue, pluginSteps, SET_PATH, withPlugins } from './node-plugin
 const UNDIVIDED = /^--(test-(shard|rerun-failures)|experimental-.*config-file)\b/;
 const THRESHOLDS: Flags = { '--testCoverageLines': 1, '--testCoverageBranches': 1, '--testCoverageFunctions': 1 };
 const REPORTERS: Flags = { '--testReporter': 1, '--testReporterDestination': 1 };
-/** They make node run the user's code in its own process, even if it starts no file. */
+/** The flags that make node run the user's code in its own process, even if it starts no file. */
 const OWN_PROCESS: Flags = { '--testIsolation': 1, '--experimentalTestIsolation': 1, '--testGlobalSetup': 1 };
 
 const TO_OUTPUT = '--test-reporter-destination=stdout';
 const REPORTER = `--test-reporter="$QUORATE_TEST_IN/node_modules/node-test-reporter.cjs" ${TO_OUTPUT}`;
 const LCOV = '--test-reporter=lcov --test-reporter-destination="$QUORATE_TEST_OUT/coverage.lcov"';
 
-/** The test runner of Node. It lists only whole files. */
+/** Returns the framework for the test runner of Node, which lists only whole files, or null for any other command. */
 export async function detectNodeTest(request: FrameworkRequest): Promise<Framework | null> {
   const found = findProgram(request.command, /^(node|tsx)$/);
   if (found === null || !found.args.includes('--test') || !found.args[0]?.startsWith('-')) return null;
@@ -55,7 +55,10 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
   };
 }
 
-/** They precede the user's flags. Beside another reporter, node no longer adds its default one or a destination. */
+/**
+ * Returns the flags for the reporters that precede the user's flags. Beside another reporter, node no longer adds its
+ * default reporter or a destination, so these are added here.
+ */
 function addedReporters(args: readonly string[]): string {
   const lacks = (flag: RegExp): boolean => lastFlagValue(args, flag) === undefined;
   const flags = [

@@ -6,12 +6,18 @@ import { findNodeTool, lastFlagValue, type Listing, pluginSteps } from './node-p
 
 const UNDIVIDED = /^--(shard|last-failed|list|test-list)$/;
 
-/** These flags override earlier ones. Playwright empties its output folder at its start, so each batch has one. */
+/**
+ * The flags of a batch, which override earlier ones. Playwright empties its output folder at its start, so each batch
+ * has its own.
+ */
 const BATCH = '--workers=1 --max-failures=0 --test-list="$QUORATE_TEST_IN/tests" --output="test-results/batch-$$"';
 const OMISSION = ' --test-list-invert="$QUORATE_TEST_IN/omitted" --pass-with-no-tests';
 
 const BLOB = '"$QUORATE_TEST_IN/blob.zip"';
-/** Other exit codes mean that Playwright was interrupted, and may have written only a part of the file. */
+/**
+ * A script that returns the blob report if the exit code is 0 or 1. Other exit codes mean that Playwright was
+ * interrupted, and may have written only a part of the file.
+ */
 const RETURN_BLOB = `code=$?
 if [ $code -le 1 ] && base64 <${BLOB} >"$QUORATE_TEST_IN/blob"; then mv "$QUORATE_TEST_IN/blob" "$QUORATE_TEST_OUT/${FINAL_REPORT}-blob"; fi
 exit $code`;
@@ -19,8 +25,9 @@ const UNPACK_BLOBS = `mkdir "$QUORATE_TEST_IN/blobs" || exit
 for part in "$QUORATE_TEST_IN"/part-*; do base64 -d <"$part" >"$QUORATE_TEST_IN/blobs/\${part##*/}.zip" || exit; done`;
 
 /**
- * Each batch is to Playwright what a shard is: it starts the servers, runs the global setup and the projects that its
- * tests depend on, and writes a blob, from which `merge-reports` makes the user's reports.
+ * Returns the framework for `playwright test`, or null for any other command. Each batch acts like a shard of
+ * Playwright: it starts the servers, runs the global setup and the projects that its tests depend on, and writes a
+ * blob, from which `merge-reports` makes the user's reports.
  */
 export async function detectPlaywright(request: FrameworkRequest): Promise<Framework | null> {
   const found = findNodeTool(request, 'playwright', UNDIVIDED);
@@ -44,7 +51,7 @@ ${found.start} merge-reports "$QUORATE_TEST_IN/blobs" ${flags.map(quote).join(' 
       options: {
         updatesFiles,
         reporters: reporters?.split(','),
-        // A script of the user starts only the tests.
+        // A script of the user starts only the tests, so it cannot run `merge-reports`.
         canMerge: !found.isWrapped,
         allowsEmpty: found.args.some((word) => /^--(pass-with-no-tests|only-changed)/.test(word)),
       },

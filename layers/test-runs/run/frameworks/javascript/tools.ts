@@ -19,7 +19,10 @@ const UNDIVIDED = {
 /** The result and the milliseconds of each file, by its path. */
 const JestCache = z.record(z.string(), z.tuple([z.number(), z.number()]));
 
-/** jest lists only whole files, whatever `split` requests. */
+/**
+ * Returns the framework for jest, or null for any other command. jest lists only whole files, whatever `split`
+ * requests.
+ */
 export async function detectJest(request: FrameworkRequest): Promise<Framework | null> {
   const found = findNodeTool(request, 'jest', UNDIVIDED.jest);
   if (found === null) return null;
@@ -39,7 +42,10 @@ function optionsOf({ needsList, hasPools, isFollowed }: FrameworkRequest): Reado
   return { needsList, hasPools, isFollowed };
 }
 
-/** For each configuration that the user has run in this folder. They decide whether jest waits for late work. */
+/**
+ * Returns the milliseconds of each file from jest's cache, for each configuration that the user has run in this folder.
+ * The timings decide whether jest waits for work that tests have left running.
+ */
 function cachedTimings({ folder, env = {} }: FrameworkRequest): readonly Record<string, number>[] {
   const cwd = join(env['TMPDIR'] || env['TMP'] || env['TEMP'] || '/tmp', `jest_${process.getuid?.().toString(36)}`);
   return globSync('perf-cache-*', { cwd }).flatMap((name) => {
@@ -67,7 +73,10 @@ export async function detectVitest(request: FrameworkRequest): Promise<Framework
   };
 }
 
-/** Only one worker lists, because loading the files may open a port. */
+/**
+ * Returns the framework for mocha, or null for any other command. It has no `select`, so only one worker lists, because
+ * loading the files may open a port.
+ */
 export async function detectMocha(request: FrameworkRequest): Promise<Framework | null> {
   const found = findNodeTool(request, 'mocha', UNDIVIDED.mocha);
   if (found === null) return null;

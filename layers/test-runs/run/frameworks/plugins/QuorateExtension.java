@@ -20,7 +20,7 @@ import org.apache.maven.project.MavenProject;
 public class QuorateExtension implements MojoExecutionListener, ProjectExecutionListener {
   static final String SUREFIRE = "maven-surefire-plugin:test";
   static final List<String> TEST_GOALS = Arrays.asList(SUREFIRE, "maven-failsafe-plugin:integration-test");
-  /** With these, the result of a part of the classes says nothing about that of all. */
+  /** The parameters with which the result of a part of the classes says nothing about that of all. */
   static final List<String> NEED_ALL_CLASSES = Arrays.asList(
       "suiteXmlFiles", "dependenciesToScan", "failIfNoTests", "failOnFlakeCount", "skipAfterFailureCount");
 
@@ -77,7 +77,10 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     }
   }
 
-  /** Failsafe leaves failures to a later goal. With the two limits, the exit code says more than the reports do. */
+  /**
+   * Returns whether failed tests may be kept from ending the build. Failsafe leaves failures to a later goal. With the
+   * two limits, the exit code says more than the reports do.
+   */
   static boolean mayIgnoreFailures(Mojo mojo) {
     return fieldOf(mojo, "testFailureIgnore") != null && !isSet(mojo, "failOnFlakeCount") && !isSet(mojo, "skipAfterFailureCount");
   }
@@ -87,19 +90,25 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     return plan.stream().skip(plan.indexOf(event.getExecution()) + 1).map(QuorateExtension::goalOf).collect(Collectors.toList());
   }
 
-  /** A later goal may check what the tests have left, such as their coverage. */
+  /**
+   * Returns whether an execution may run a part of its classes. A later goal may check what the tests have left, such
+   * as their coverage.
+   */
   static boolean isDivisible(Mojo mojo, List<String> laterGoals) {
     return Arrays.asList(SUREFIRE, "jacoco-maven-plugin:report").containsAll(laterGoals)
         && NEED_ALL_CLASSES.stream().noneMatch(parameter -> isSet(mojo, parameter));
   }
 
-  /** The parameter `test` accepts exclusions from Surefire 2.19 on. */
+  /** Returns whether the parameter `test` is unset or may get exclusions, which it accepts from Surefire 2.19 on. */
   boolean canNarrowTest(MojoExecutionEvent event) {
     if (!isSet(event.getMojo(), "test")) return true;
     return Files.exists(selection.resolveSibling("specified")) && !event.getExecution().getVersion().matches("2[.]([0-9]|1[0-8])([.].*)?");
   }
 
-  /** Only exclusions are added, so Surefire still decides which classes are tests. */
+  /**
+   * Limits an execution to the classes of the batch. Only exclusions are added, so Surefire still decides which classes
+   * are tests.
+   */
   @SuppressWarnings("unchecked")
   void select(MojoExecutionEvent event) throws IOException, IllegalAccessException {
     Mojo mojo = event.getMojo();
@@ -121,7 +130,10 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     numberFork(event);
   }
 
-  /** Only the parameter `test` accepts methods. It replaces the exclusions, so it repeats that of the other classes. */
+  /**
+   * Excludes the omitted methods with the parameter `test`, the only one that accepts methods. That parameter replaces
+   * the exclusions, so it must repeat the exclusion of the other classes.
+   */
   void narrowTest(Mojo mojo, String prefix, String otherClasses) throws IOException, IllegalAccessException {
     String methods = Files.readAllLines(selection.resolveSibling("omitted")).stream().filter(line -> line.startsWith(prefix))
         .map(line -> ",!" + line.substring(prefix.length()).replaceAll("[,+]", "?")).collect(Collectors.joining());
@@ -133,7 +145,10 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     set(mojo, "failIfNoSpecifiedTests", false);
   }
 
-  /** Returns a regular expression, because a plain name would also match classes in other packages. */
+  /**
+   * Returns the classes outside of the batch as a regular expression, because a plain name would also match classes in
+   * other packages.
+   */
   String unselectedClasses(Path folder, String execution) throws IOException {
     if (!Files.isDirectory(folder)) return "";
     List<String> lines = Files.readAllLines(selection);
@@ -149,14 +164,15 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     }
   }
 
-  /** Each worker has one fork, which Surefire would give the number 1. */
+  /** Uses the worker's number as that of the fork. Each worker has one fork, which Surefire would give the number 1. */
   @SuppressWarnings("unchecked")
   static void numberFork(MojoExecutionEvent event) throws IllegalAccessException {
     String worker = System.getenv().getOrDefault("QUORATE_TEST_WORKER", "1");
     UnaryOperator<String> numbered = text -> text.replaceAll("[$][{]surefire[.](fork|thread)Number[}]", worker);
     Mojo mojo = event.getMojo();
     if (isSet(mojo, "forkCount")) set(mojo, "forkCount", "1");
-    Object argLine = get(mojo, "argLine"), folder = get(mojo, "workingDirectory");
+    Object argLine = get(mojo, "argLine");
+    Object folder = get(mojo, "workingDirectory");
     if (argLine != null) set(mojo, "argLine", numbered.apply(argLine.toString()));
     if (folder != null) set(mojo, "workingDirectory", new File(numbered.apply(folder.toString())));
     for (Object values : Arrays.asList(get(mojo, "systemPropertyVariables"), get(mojo, "systemProperties"),
@@ -167,7 +183,10 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
         });
   }
 
-  /** The next execution may overwrite them, and `clean` may remove them. */
+  /**
+   * Saves the new reports of an unchanged execution, because the next execution may overwrite them, and `clean` may
+   * remove them.
+   */
   synchronized void copyNewReports(MavenProject project) {
     MojoExecutionEvent event = observed.remove(project);
     if (event == null) return;
@@ -194,7 +213,10 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     }
   }
 
-  /** Only their order distinguishes equally named cases, so it must not depend on the timing of a parallel build. */
+  /**
+   * Returns the folder for the reports of an execution. Only their order distinguishes equally named cases, so the
+   * order of the folders must not depend on the timing of a parallel build.
+   */
   Path newFolder(String scope, MojoExecutionEvent event) {
     int module = event.getSession().getProjects().indexOf(event.getProject());
     return out.resolve(String.format(Locale.ROOT, "%s-%05d%05d-%s", scope, module, ++executions, nameOf(event)));
@@ -249,7 +271,7 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     fieldOf(mojo, parameter).set(mojo, value);
   }
 
-  /** Maven injects each parameter into the field with its name. */
+  /** Returns the field of a parameter, or null. Maven injects each parameter into the field with its name. */
   static Field fieldOf(Mojo mojo, String parameter) {
     for (Class<?> type = mojo.getClass(); type != null; type = type.getSuperclass())
       for (Field field : type.getDeclaredFields()) {

@@ -1,4 +1,4 @@
-// What the plugins of all JavaScript tools share. It writes the events of ../common/plugin-events.ts.
+// The code that the plugins of all JavaScript tools share. It writes the events of ../common/plugin-events.ts.
 
 /** @import { CaseResult, Test } from '../../../../../src/testing/test.ts' */
 
@@ -21,16 +21,21 @@ const events = openSync(join(OUT, 'events.jsonl'), 'a');
 const project = process.cwd();
 /** @type {Map<string, { parts: number, ms: number, cases: CaseResult[] }>} */
 const open = new Map();
-let [claimed, claimable, unwritten] = [0, Infinity, ''];
+/** The number of units that this batch has claimed. */
+let claimed = 0;
+/** The position of the first unit that another worker has taken. */
+let claimable = Infinity;
+/** The events that could not be written yet. */
+let unwritten = '';
 
 /** @param {Selection | undefined} selection */
 function select(selection) {
   const units = [...new Set(selection?.map(({ id, unit }) => unit ?? id))];
   const positions = new Map(units.map((unit, at) => [unit, at]));
   exports.tests = selection;
-  /** It runs without the failed tests, so its coverage is too low for thresholds. */
+  /** Whether the batch runs without its failed tests, so that its coverage is too low for thresholds. */
   exports.isRecheck = selection?.some(({ omits }) => omits);
-  /** A regular expression for the names of the cases that must not run. Empty: there are none. */
+  /** A regular expression for the names of the cases that must not run. It is empty if there are none. */
   exports.omitted = selection?.flatMap(({ omits = [] }) => omits).join('|');
   exports.ids = new Set(selection?.map(({ id }) => id));
   /** The position of each test's unit in the batch, by the id of the test. */
@@ -46,15 +51,21 @@ exports.isListing = () => !whole && !task && !exports.tests;
 /** The `Listing` of node-plugin.ts, if another process has listed. */
 exports.listing = listing;
 exports.split = split;
-/** What the command line says. */
+/** The options that were derived from the command line (`NodePlugin.options`). */
 exports.options = options;
 /** @type {(file: string) => string} */
 exports.pathOf = (file) => relative(project, file);
 /** @type {(name: string | undefined, file: string) => string} */
 exports.groupOf = (name, file) => (name ? `[${name}] ` : '') + exports.pathOf(file);
-/** A regular expression that matches only this text. @type {(text: string) => string} */
+/**
+ * Returns a regular expression that matches only this text.
+ * @type {(text: string) => string}
+ */
 exports.escaped = (text) => text.replace(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`);
-/** Narrows the user's expression for the names to run. @type {(wanted?: string) => string} */
+/**
+ * Narrows the user's expression for the names to run, so that it excludes the omitted cases.
+ * @type {(wanted?: string) => string}
+ */
 exports.withoutOmitted = (wanted = '') => `^(?!${exports.omitted})[^]*?(?:${wanted})`;
 
 /** @type {(event: 'list' | 'limit' | 'start' | 'end' | 'error' | 'problem', fields: object) => void} */
@@ -68,7 +79,10 @@ exports.emit = (event, fields) => {
   }
 };
 
-/** Shows the user what was printed outside of failed tests. @type {(source: string, text: string) => void} */
+/**
+ * Shows the user what was printed outside of failed tests.
+ * @type {(source: string, text: string) => void}
+ */
 exports.showOutput = (source, text) => {
   // A command that runs whole prints its own output.
   if (whole || text === '') return;
@@ -80,8 +94,10 @@ exports.showOutput = (source, text) => {
 };
 
 /**
+ * Reports the listed tests.
  * @param {Test[]} listed
- * @param {{ notices?: unknown[], updates?: boolean }} configured and the other fields of `Listing` in node-plugin.ts
+ * @param {{ notices?: unknown[], updates?: boolean }} configured also has the other fields of `Listing` in
+ *   node-plugin.ts
  */
 exports.list = (listed, { notices = [], updates, ...rest }) => {
   if (updates && !options.updatesFiles) notices.push('updated snapshots are returned only with -u');
@@ -89,16 +105,22 @@ exports.list = (listed, { notices = [], updates, ...rest }) => {
   exports.emit('list', { tests: listed, notices: notices.filter(Boolean), ...Object.fromEntries(set) });
 };
 
-/** Call it before `list`. @param {number | undefined} failures after which the command stops; 0 if it never does */
+/**
+ * Reports that the command stops early. It must be called before `list`.
+ * @param {number | undefined} failures the number of failures after which the command stops, or 0 if it never does
+ */
 exports.limitFailures = (failures) => {
   if (failures > 0) exports.emit('limit', { failures: Number(failures) });
 };
 
-/** The unit of all files that run in one process. They may rely on the order, or on being alone. */
+/** The unit of all files that run in one process, because they may rely on their order or on being alone. */
 exports.SERIAL = 'serial files';
 exports.THRESHOLDS = 'its coverage thresholds need all tests';
 
-/** Why all files are one unit, if they are. @type {(setting: string | false | undefined) => string | undefined} */
+/**
+ * Returns the notice that says why all files are one unit, or undefined if they are not.
+ * @type {(setting: string | false | undefined) => string | undefined}
+ */
 exports.serialNotice = (setting) => {
   if (setting === exports.THRESHOLDS) return `the command runs on one worker, because ${setting}`;
   return setting && !split
@@ -113,26 +135,33 @@ exports.listFiles = (files, serialSetting, configured) => {
   exports.list(listed, { ...configured, notices: [files.length > 1 && notice] });
 };
 
-/** Blocks after the list until this process gets a batch. False: it has nothing to run. */
+/** Blocks after the list until this process gets a batch. Returns false if it has nothing to run. */
 exports.awaitSelection = () => {
   if (existsSync(join(IN, 'selection'))) select(JSON.parse(readFileSync(join(IN, 'selection'), 'utf8')));
   return exports.ids.size > 0;
 };
 
-/** Ends the listing. @type {(reason: string) => never} */
+/**
+ * Ends the listing with the reason why the command must run whole.
+ * @type {(reason: string) => never}
+ */
 exports.runWhole = (reason) => {
   exports.list([], { undivided: reason });
   process.exit(0);
 };
 
-/** @type {(name: string, version: string, first: string, below: string) => void} */
+/**
+ * Makes the command run whole unless the tool's version is at least `first` and less than `below`.
+ * @type {(name: string, version: string, first: string, below: string) => void}
+ */
 exports.requireVersion = (name, version, first, below) => {
   const isBefore = (other) => version.localeCompare(other, 'en', { numeric: true }) < 0;
   if (isBefore(first) || !isBefore(below)) exports.runWhole(`dividing is not tested with ${name} ${version}`);
 };
 
 /**
- * An unknown reporter may judge the run as a whole, so it must see all files.
+ * Returns the reason to keep all files together if a reporter is unknown, and otherwise false. Such a reporter may
+ * judge the run as a whole, so it must see all files.
  * @param {unknown[]} reporters names, paths or objects, each alone or in a pair with its options
  */
 exports.unknownReporter = (reporters) =>
@@ -147,7 +176,7 @@ exports.start = (test, name) => {
 };
 
 /**
- * A test ends when `finish` has been called as often as this.
+ * Announces one more part of a test. The test ends once `finish` has been called for each part.
  * @param {string} test
  */
 exports.expect = (test) => open.set(test, { parts: (open.get(test)?.parts ?? 0) + 1, ms: 0, cases: [] });
@@ -164,7 +193,7 @@ exports.finish = (test, ms, cases) => {
 exports.hasEnded = (test) => open.get(test)?.parts === 0;
 
 /**
- * Claims this unit and the earlier ones. False: another worker has taken it.
+ * Claims this unit and the earlier ones. Returns false if another worker has taken the unit.
  * @param {number} unit
  */
 exports.claim = (unit) => {
@@ -186,7 +215,10 @@ const worker = Number(QUORATE_TEST_WORKER ?? 1);
  * keeps the number 1, because a global setup prepares only as many databases as its batch has processes.
  */
 exports.worker = process.env.QUORATE_TEST_OWN_SERVICES ? 1 : worker;
-/** A number from 1 that no other worker has, for each count from 0. @type {(count: number) => number} */
+/**
+ * Returns a number from 1 that no other worker has, for each count from 0.
+ * @type {(count: number) => number}
+ */
 exports.uniqueNumber = (count) => worker + count * Number(QUORATE_TEST_WORKERS ?? 1);
 
 /**
@@ -203,7 +235,10 @@ exports.rewriteMessages = (rewrite) => {
   };
 };
 
-/** @param {(options: { args: string[], envPairs: string[] }) => void} change is called before a child process starts */
+/**
+ * Calls `change` with the options of each child process before that starts.
+ * @param {(options: { args: string[], envPairs: string[] }) => void} change
+ */
 exports.beforeSpawn = (change) => {
   const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
   ChildProcess.prototype.spawn = function (child) {
@@ -212,13 +247,19 @@ exports.beforeSpawn = (change) => {
   };
 };
 
-/** Gives this variable of child processes the number of the worker. @param {string} name */
+/**
+ * Sets this variable of child processes to the number of the worker, wherever the framework has set it to 1.
+ * @param {string} name
+ */
 exports.numberChildren = (name) => {
   const numbered = (pair) => (pair === `${name}=1` ? `${name}=${String(exports.worker)}` : pair);
   exports.beforeSpawn((child) => (child.envPairs = child.envPairs.map(numbered)));
 };
 
-/** Where the user's coverage reports go if they cover only a batch. */
+/** The folder for the user's coverage reports if they cover only a batch. */
 exports.PARTIAL_COVERAGE = join(IN, 'coverage');
-/** A reporter of Istanbul that returns the coverage. @param {string} folder that of the other reports */
+/**
+ * Returns the setting for a reporter of Istanbul that writes the coverage into the step's output.
+ * @param {string} folder the folder of the other reports
+ */
 exports.lcovReporter = (folder) => ['lcovonly', { file: relative(folder, join(OUT, 'coverage.lcov')) }];

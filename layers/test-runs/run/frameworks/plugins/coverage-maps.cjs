@@ -9,7 +9,11 @@ const { QUORATE_TEST_IN: IN, QUORATE_TEST_OUT: OUT } = process.env;
 
 /** @typedef {{ path: string, s: Record<string, number>, f: Record<string, number> }} FileCoverage */
 
-/** The step may be killed at any time, so the file appears complete or not at all. @param {object} map @param {'check' | 'report'} purpose */
+/**
+ * Saves the coverage of a batch. The step may be killed at any time, so the file appears complete or not at all.
+ * @param {object} map
+ * @param {'check' | 'report'} purpose
+ */
 exports.save = (map, purpose) => {
   const files = Object.values(JSON.parse(JSON.stringify(map)));
   const portable = files.map((file) => ({ ...file, path: batch.pathOf(file.path) }));
@@ -19,8 +23,8 @@ exports.save = (map, purpose) => {
 };
 
 /**
- * Whether this process writes its coverage reports where the user wants them. Reports that cannot be merged stay there
- * for a script too, because the caller then sees that its later steps would read only a part.
+ * Returns whether this process writes its coverage reports where the user wants them. Reports that cannot be merged
+ * stay there for a script too, because the caller then sees that the script's later steps would read only a part.
  * @type {(isMerged: boolean) => boolean}
  */
 exports.staysInProject = (isMerged) => Boolean(batch.whole || batch.task || (batch.options.isFollowed && !isMerged));
@@ -31,7 +35,10 @@ function read(name) {
   return files.map((file) => ({ ...file, path: resolve(file.path) }));
 }
 
-/** An empty function runs without any statement. @type {(file: FileCoverage) => boolean} */
+/**
+ * Returns whether any code of a file has run. Functions count too, because an empty one runs without any statement.
+ * @type {(file: FileCoverage) => boolean}
+ */
 const hasRun = ({ s, f }) => [s, f].some((counts) => Object.values(counts).some((hits) => hits > 0));
 
 /**

@@ -8,9 +8,9 @@ const { idOf, loaded, saveCoverage } = require('./jest-sequencer.cjs');
 
 if (!batch.whole) batch.numberChildren('JEST_WORKER_ID');
 
-/** A reporter can keep files from running only by interrupting jest, which then ends as usual. */
+/** Interrupts jest, which then ends as usual. A reporter has no other way to keep files from running. */
 async function interrupt() {
-  // jest would drop the result of the previous file.
+  // Without this wait, jest would drop the result of the previous file.
   await new Promise(setImmediate);
   for (const watcher of loaded('jest-watcher')) watcher.exports.TestWatcher.prototype.isInterrupted = () => true;
   throw new Error('another worker has taken this file');
@@ -19,7 +19,11 @@ async function interrupt() {
 /** @type {(text: string) => string} */
 const withoutOwnFrames = (text) => String(text).replace(/\n +at .*(node_modules\/@?jest|node:internal|\(<anon).*/g, '');
 
-/** The first line of a failed expectation only repeats the call. @type {(text: string | undefined) => string} */
+/**
+ * Returns the message of a failure. The first line of a failed expectation only repeats the call, so the values are
+ * added.
+ * @type {(text: string | undefined) => string}
+ */
 function reasonOf(text = '') {
   const [first, ...rest] = stripVTControlCharacters(text).trim().split('\n');
   const values = rest.filter((line) => /^(Expected|Received)\b.*: /.test(line)).slice(0, 2);
@@ -27,7 +31,8 @@ function reasonOf(text = '') {
 }
 
 /**
- * jest collects the output of a whole file. This leaves out what its stack trace shows to come from another test.
+ * Returns what the test at `ownLine` has printed. jest collects the output of a whole file, so this leaves out each
+ * message whose stack trace shows that it comes from another test.
  * @type {(result: TestResult, ownLine: number | undefined) => string[]}
  */
 function printedBy({ testFilePath, testResults, console: logs }, ownLine) {
@@ -53,7 +58,10 @@ process.on('exit', () => {
   if (began.length > ended.length) batch.emit('error', { text: 'the global teardown of jest failed' });
 });
 
-/** So does a missed coverage threshold. */
+/**
+ * Reports a missed coverage threshold as an error. Otherwise it would show only in the exit code, where a quarantined
+ * test would hide it.
+ */
 function watchThresholds({ CoverageReporter: { prototype } }) {
   const { getLastError } = prototype;
   prototype.getLastError = function () {

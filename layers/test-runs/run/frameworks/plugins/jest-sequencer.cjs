@@ -1,5 +1,5 @@
-// Adds our reporter to the configuration that jest has read. As its sequencer, it receives the files that the user has
-// selected, and lists them or returns those of the batch.
+// Adds our reporter to the configuration that jest has read. This module is also jest's sequencer: it receives the
+// files that the user has selected, and lists them or returns those of the batch.
 
 /** @import { Config, Test } from '@jest/reporters' */
 
@@ -14,7 +14,10 @@ const LATE_WORK_MS = 10_000;
 /** @type {(file: Test) => string} */
 const idOf = ({ context, path }) => batch.groupOf(context.config.displayName?.name, path);
 
-/** Each loaded copy of a package of jest. @type {(name: string) => NodeJS.Module[]} */
+/**
+ * Returns each loaded copy of a package of jest.
+ * @type {(name: string) => NodeJS.Module[]}
+ */
 const loaded = (name) => Object.values(require.cache).filter((one) => one?.id?.endsWith(`/${name}/build/index.js`));
 
 /**
@@ -51,7 +54,10 @@ function withPlugin(config) {
   return batch.whole ? observed : { ...observed, testSequencer: __filename, maxWorkers: 1, bail: 0, verbose: false };
 }
 
-/** As it was written, because the default and a percentage depend on the machine. Empty: the default. */
+/**
+ * Returns `maxWorkers` as the user wrote it, or an empty string for the default. The resolved value is of no use,
+ * because the default and a percentage depend on the machine.
+ */
 async function requestedWorkers() {
   const { argv, reader, users } = jest;
   if (argv.maxWorkers) return String(argv.maxWorkers);
@@ -69,7 +75,10 @@ async function requestedWorkers() {
 const hasThresholds = (config = jest.users) =>
   config.collectCoverage && Object.keys(config.coverageThreshold ?? {}).length > 0;
 
-/** The provider v8 takes its branches from the blocks that have run, so each batch has other branches. */
+/**
+ * Returns whether the coverage of the batches is merged. That of the provider v8 cannot be, because it takes its
+ * branches from the blocks that have run, so each batch has other branches.
+ */
 function mergesCoverage(config = jest.users) {
   // Each pool must meet the thresholds by itself.
   if (hasThresholds(config) && batch.options.hasPools) return false;
@@ -81,7 +90,10 @@ function saveCoverage(map) {
   if (mergesCoverage()) coverageMaps.save(map, hasThresholds() ? 'check' : 'report');
 }
 
-/** jest has no command for merging, so its own reporter gets the maps of the batches as if they were those of files. */
+/**
+ * Merges the coverage and exits. jest has no command for merging, so its own reporter gets the maps of the batches as
+ * if they were those of files.
+ */
 async function mergeCoverage() {
   const { CoverageReporter } = loaded('@jest/core')[0].require('@jest/reporters');
   const thresholds = batch.task === 'report' && { coverageThreshold: undefined };
@@ -112,7 +124,10 @@ async function list(found, workers, options) {
   if (!batch.awaitSelection()) process.exit(0);
 }
 
-/** Whether jest certainly does so on the user's machine. @type {(files: Test[], workers: string) => boolean} */
+/**
+ * Returns whether jest would certainly use child processes if the user ran the command alone on their machine.
+ * @type {(files: Test[], workers: string) => boolean}
+ */
 function usesChildrenAlone(files, workers) {
   const { processors, timings } = batch.options;
   const count = workers.endsWith('%') ? (processors * parseInt(workers)) / 100 : Number(workers || processors - 1);
@@ -125,12 +140,16 @@ function usesChildrenAlone(files, workers) {
   return files.length > IN_BAND_MAX_FILES || (isKnown && !timings.some(areFast));
 }
 
-/** jest ends a child process in which tests have left work, but waits for its own, which that work can still fail. */
+/**
+ * Keeps a batch from waiting indefinitely for work that tests have left running. jest ends a child process that has
+ * such work, but waits for its own process, which that work can still fail.
+ */
 function endLateWork(/** @type {number} */ files) {
   const { users, ours } = jest;
   // jest reads `openHandlesTimeout` after its reporters and the global teardown.
   const get = () => setTimeout(() => process.exit(), LATE_WORK_MS).unref() && users.openHandlesTimeout;
-  // A memory limit makes it use a child. A small suite saves that start, and its work gets more time than alone.
+  // A memory limit makes jest use a child process. A small suite saves that start and uses the timer instead, which
+  // gives its late work more time than it has without batches.
   if (files > IN_BAND_MAX_FILES) ours.workerIdleMemoryLimit ??= Number.MAX_SAFE_INTEGER;
   else Object.defineProperty(ours, 'openHandlesTimeout', { get, enumerable: false });
 }

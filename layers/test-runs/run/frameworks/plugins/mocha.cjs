@@ -9,15 +9,21 @@ const { basename, resolve } = require('node:path');
 const { inspect } = require('node:util');
 const batch = require('./batch.cjs');
 
-/** How much is kept of the end of what a test prints. */
+/** The number of characters that are kept of the end of what a test prints. */
 const PRINTED_MAX_LENGTH = 65_536;
-/** Tests may replace the clocks. */
+/** The real clock, which is saved here because tests may replace the global ones. */
 const now = performance.now.bind(performance);
 
 /** @type {(entry: Entry) => string} */
-const idOf = ({ file, parent }) => (file ? batch.pathOf(file) : parent ? idOf(parent) : '');
+const idOf = ({ file, parent }) => {
+  if (file) return batch.pathOf(file);
+  return parent ? idOf(parent) : '';
+};
 
-/** The tests and suites at the top level that `.only` and `--grep` leave, in their order. @param {Runner} runner */
+/**
+ * Returns the tests and suites at the top level that `.only` and `--grep` leave, in their order.
+ * @param {Runner} runner
+ */
 function entriesOf(runner) {
   const tests = runner.suite.tests.filter((test) => runner.grepTotal({ eachTest: (visit) => visit(test) }) > 0);
   return [...tests, ...runner.suite.suites.filter((suite) => runner.grepTotal(suite) > 0)];
@@ -30,7 +36,7 @@ function list(runner, { exit, parallel, passOnFailingTestSuite, file = [], repor
   if (parallel || passOnFailingTestSuite)
     batch.runWhole(`it uses ${parallel ? '--parallel' : '--pass-on-failing-test-suite'}`);
   if (ids.length === 0 || ids.includes('')) batch.runWhole('mocha names no files for its tests');
-  // The hook that ends it would run in only one of the batches.
+  // The hook that ends such a resource would run in only one of the batches.
   if (process.getActiveResourcesInfo?.().some((kind) => /TCP|UDP|Timeout|Process|FSEvent|Watcher/.test(kind)))
     batch.runWhole('loading its files starts a server, process or timer');
   const hasFirst = [file].flat().some((path) => ids.includes(batch.pathOf(resolve(path))));
@@ -59,8 +65,8 @@ function select(runner) {
   // Skipping the omitted tests would fail with --forbid-pending.
   const empty = { fn() {}, async: 0, sync: true, isOmitted: true };
   if (batch.omitted) root.eachTest((test) => test.fullTitle().match(batch.omitted) && Object.assign(test, empty));
-  const goOn = (suite) => suite.bail(false).suites.forEach(goOn);
-  if (root.bail()) goOn(root);
+  const disableBail = (suite) => suite.bail(false).suites.forEach(disableBail);
+  if (root.bail()) disableBail(root);
   runner.total = runner.grepTotal(root);
 }
 
@@ -71,7 +77,10 @@ function textOf({ stack, message, showDiff, actual, expected, cause }) {
   return [stack ?? message, values, cause && `Caused by: ${inspect(cause)}`].filter(Boolean).join('\n');
 }
 
-/** Whatever happens until the next entry begins belongs to the file of the current one, also in a root hook. */
+/**
+ * Collects the cases of a run. Whatever happens until the next entry begins belongs to the file of the current entry,
+ * even if it happens in a root hook.
+ */
 class Observer {
   /** @type {CaseResult[]} */
   cases = [];
@@ -82,9 +91,10 @@ class Observer {
   constructor(runner) {
     const entries = batch.whole ? [] : entriesOf(runner);
     entries.map(idOf).forEach(batch.expect);
-    [this.id, this.waiting] = [entries[0] && idOf(entries[0]), new Set(entries.slice(1))];
+    this.id = entries[0] && idOf(entries[0]);
+    this.waiting = new Set(entries.slice(1));
     for (const event of ['suite', 'test', 'pending']) runner.on(event, (entry) => this.begin(entry));
-    // Reporters print and change errors, so these come first.
+    // Reporters print and change errors, so these listeners must come before theirs.
     runner.prependListener('pass', (test) => this.add(test, { status: test.isOmitted ? 'skipped' : 'passed' }));
     runner.prependListener('fail', (test, error) => this.add(test, this.failureOf(test, error)));
     runner.prependListener('end', () => {

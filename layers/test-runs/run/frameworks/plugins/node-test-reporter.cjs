@@ -12,7 +12,10 @@ const CAN_SKIP = process.allowedNodeEnvironmentFlags.has('--test-skip-pattern');
 /** @type {(path: string) => string} */
 const idOf = (path) => batch.pathOf(resolve(path));
 
-/** Node cannot list its files, so we step in when it starts the process of each. */
+/**
+ * Lists the files. Node cannot list them, so this records each file when Node starts its process, and prevents that
+ * start.
+ */
 function list() {
   batch.requireVersion('Node', process.versions.node, '20.11', '27');
   const files = [];
@@ -35,9 +38,15 @@ function list() {
 class FileReport {
   /** @type {CaseResult[]} */
   cases = [];
-  /** The names of the test that is being reported, and of its parents. @type {string[]} */
+  /**
+   * The names of the test that is being reported, and of its parents.
+   * @type {string[]}
+   */
   names = [];
-  /** For each of them, how many cases precede it. @type {number[]} */
+  /**
+   * For each of `names`, the number of cases that precede it.
+   * @type {number[]}
+   */
   starts = [];
   printed = '';
   ms = 0;
@@ -86,13 +95,20 @@ class FileReport {
     } else this.cases.push({ ...common, status: 'passed' });
   }
 
-  /** Node 20 is given only the outermost name. @param {string[]} path */
+  /**
+   * Returns the arguments that run one test. Node 20 is given only the outermost name.
+   * @param {string[]} path
+   */
   selectorOf(path) {
     const names = parseInt(process.versions.node) > 20 ? path : path.slice(0, 1);
     return [`--test-name-pattern=^${batch.escaped(names.length > 1 ? names.join(' ').trim() : names[0])}$`, this.id];
   }
 
-  /** Node finds a subtest only by running its test, and then runs all subtests. @param {string[]} path */
+  /**
+   * Gives the subtests of a test the selector of that test. Node finds a subtest only by running its test, and then
+   * runs all subtests.
+   * @param {string[]} path
+   */
   selectSubtestsBy(path) {
     for (const one of this.cases.slice(this.starts[path.length - 1]))
       if (one.selector) one.selector = this.selectorOf(path);
@@ -104,7 +120,7 @@ class FileReport {
     this.starts[nesting] = this.cases.length;
   }
 
-  /** Node says only that the file failed. */
+  /** Guesses why a file has failed, since Node says only that it did. */
   reasonOfFile({ exitCode, signal, message }) {
     const ending = signal ? `it was ended by ${signal}` : exitCode && `the exit code was ${exitCode}`;
     return /^\w*Error\b.*/m.exec(this.printed)?.[0] ?? (ending || message);
@@ -112,7 +128,7 @@ class FileReport {
 
   /** @param {number} ms */
   finish(ms) {
-    // Node does not say which test has printed what, so it is shown once.
+    // Node does not say which test has printed what, so the output is shown once, with the last failed case.
     const failed = this.cases.findLast(({ status }) => status === 'failed');
     if (failed && this.printed) failed.output += `\n\nOutput of ${this.id}:\n${this.printed}`;
     batch.finish(this.id, ms, this.cases);

@@ -11,11 +11,15 @@ const SEPARATOR = ' › ';
 /** A first guess of the start of a batch with servers or setup projects. */
 const COSTLY_START_MS = 5000;
 const FILE_REPORTER = /^(blob|html|json|junit)$/;
-/** Other reporters may affect the tests, so they stay in the batches. */
+/**
+ * The built-in reporters, which can run on the merged blobs. Other reporters may affect the tests, so they stay in the
+ * batches.
+ */
 const OWN_REPORTER = /^(blob|dot|github|html|json|junit|line|list|null)$/;
 
 /**
- * Playwright has no public way to read the mode of a suite.
+ * Returns the modes of a suite and its parents. It reads a private field, because Playwright has no public way to do
+ * so.
  * @type {(suite?: Suite) => string[]}
  */
 const modesOf = (suite) => (suite ? [suite._parallelMode, ...modesOf(suite.parent)] : []);
@@ -40,7 +44,10 @@ function canRunAlone(test) {
   return isWanted && fitsLine && isUnique && !modes.includes('serial');
 }
 
-/** The tests that `.only` selects, which `--list` ignores. @type {(entry: ReturnType<Suite['entries']>[number]) => TestCase[]} */
+/**
+ * Returns the tests that `.only` selects, which `--list` ignores.
+ * @type {(entry: ReturnType<Suite['entries']>[number]) => TestCase[]}
+ */
 function focused(entry) {
   if (entry.type === 'test') return entry._only ? [entry] : [];
   const inner = entry.entries().flatMap(focused);
@@ -54,7 +61,11 @@ function testsOfFile(tests) {
   return [{ id: group, group, suite, name: null }];
 }
 
-/** As it was written: on a small machine, the default number of workers is 1 too. @param {string} [configFile] */
+/**
+ * Returns the configuration as the user wrote it. The resolved one would not show `workers: 1`, because on a small
+ * machine the default is 1 too.
+ * @param {string} [configFile]
+ */
 async function usersConfig(configFile) {
   if (!configFile) return {};
   // oxlint-disable-next-line import/no-dynamic-require -- It is the user's file, which Playwright has loaded already.
@@ -63,7 +74,7 @@ async function usersConfig(configFile) {
 }
 
 /**
- * The names of the projects that Playwright runs before and after the tests of this one.
+ * Returns the names of the projects that Playwright runs before and after the tests of this one.
  * @type {(name: string, config: FullConfig) => string[]}
  */
 function supportOf(name, config) {
@@ -72,7 +83,10 @@ function supportOf(name, config) {
   return [...dependencies, ...(teardown ? [teardown] : [])].flatMap((one) => [one, ...supportOf(one, config)]);
 }
 
-/** The limits of the whole run that Playwright applies to each shard. @type {(config: FullConfig, written: object) => string[]} */
+/**
+ * Returns the limits of the whole run that Playwright applies to each shard.
+ * @type {(config: FullConfig, written: object) => string[]}
+ */
 function limitsOfRun(config, written) {
   // The configuration has the value of the flag, or else a default that depends on the machine.
   const isAsked = process.argv.some((word) => /^(-j|--workers)/.test(word)) || String(written.workers) === '1';
@@ -81,7 +95,10 @@ function limitsOfRun(config, written) {
   );
 }
 
-/** @param {unknown[]} reporters names or paths, each alone or in a pair with its options */
+/**
+ * Returns whether the reports of the batches are merged, which needs a reporter that writes a file and no custom one.
+ * @param {unknown[]} reporters names or paths, each alone or in a pair with its options
+ */
 function mergesReports(reporters) {
   const names = reporters.map((one) => (Array.isArray(one) ? one[0] : (one ?? 'list')));
   return names.some((name) => FILE_REPORTER.test(name)) && names.every((name) => OWN_REPORTER.test(name));

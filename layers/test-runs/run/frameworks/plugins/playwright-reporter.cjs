@@ -29,13 +29,19 @@ batch.rewriteMessages((message) => {
 /** @type {(test: TestCase) => string} */
 const projectOf = (test) => test.titlePath()[1];
 
-/** The tests of setup and teardown projects have no id. @type {(test: TestCase) => string | undefined} */
+/**
+ * Returns the id under which a test is reported. The tests of setup and teardown projects have none.
+ * @type {(test: TestCase) => string | undefined}
+ */
 function idOf(test) {
   const { id, group } = describe(test);
   return batch.whole ?? [group, id].find((one) => batch.ids.has(one));
 }
 
-/** Those in memory or outside of the project become files in it. @type {(test: TestCase) => Attachment[]} */
+/**
+ * Returns the attachments of a test. Any that is in memory or outside of the project becomes a file in the project.
+ * @type {(test: TestCase) => Attachment[]}
+ */
 function attachmentsOf(test) {
   const { outputDir } = test.parent.project();
   const store = ({ name, path, body, contentType }) => {
@@ -59,10 +65,15 @@ function attachmentsOf(test) {
   );
 }
 
-/** The result after Playwright's own retries. @type {(test: TestCase, config: FullConfig) => CaseResult} */
+/**
+ * Returns the result of a test after Playwright's own retries.
+ * @type {(test: TestCase, config: FullConfig) => CaseResult}
+ */
 function caseOf(test, { failOnFlakyTests }) {
   const { id, suite, name } = describe(test);
-  const [file, project, outcome] = [batch.pathOf(test.location.file), projectOf(test), test.outcome()];
+  const file = batch.pathOf(test.location.file);
+  const project = projectOf(test);
+  const outcome = test.outcome();
   const selector = [`${file}:${String(test.location.line)}`, ...(project ? [`--project=${project}`] : [])];
   const attachments = attachmentsOf(test);
   const ms = Math.max(test.results.at(-1).duration, 0);
@@ -81,8 +92,9 @@ function caseOf(test, { failOnFlakyTests }) {
 }
 
 /**
- * After a hook fails, Playwright skips the other tests of its suite. Those that are scheduled separately are not part
- * of the retry, so they get no result and run in another batch.
+ * Returns whether the result of a test counts. After a hook fails, Playwright skips the other tests of its suite. The
+ * skipped tests that are scheduled separately are not part of the retry, so they get no result and run in another
+ * batch.
  * @type {(test: TestCase) => boolean}
  */
 function isConclusive(test) {
@@ -92,7 +104,10 @@ function isConclusive(test) {
 }
 
 class Reporter {
-  /** The time of the tests that have run and are not reported yet. @type {Map<TestCase, number>} */
+  /**
+   * The milliseconds of the tests that have run and are not reported yet.
+   * @type {Map<TestCase, number>}
+   */
   open = new Map();
 
   /**
@@ -153,8 +168,9 @@ class Reporter {
   }
 
   /**
-   * Setup and teardown projects run in many batches. Only the batch with their owner reports that they have passed, so
-   * that they count once. Each batch reports a failure, with a test that needs the project and is retried for it.
+   * Reports a test of a setup or teardown project. Such projects run in many batches. Only the batch with their owner
+   * reports that they have passed, so that they count once. Each batch reports a failure, with a test that needs the
+   * project and is retried for it.
    * @param {TestCase} test
    * @param {TestCase[]} ended the tests that have a result, to which cases can be added
    */
@@ -171,7 +187,10 @@ class Reporter {
   }
 }
 
-/** The ports may depend on the number of the worker, so each worker reads its own configuration. */
+/**
+ * Prints the ports of the servers and exits. The ports may depend on the number of the worker, so each worker reads its
+ * own configuration.
+ */
 async function findPorts() {
   await printPorts(serversOf(await usersConfig(resolve(batch.listing.playwright.config))));
   process.exit(0);

@@ -14,13 +14,18 @@ const NAMESPACE = '/proc/self/ns/net';
 /** @type {(config: { webServer?: Server | Server[], projects?: object[] }) => Server[]} */
 const serversOf = ({ webServer = [], projects = [] }) => [webServer ?? [], ...projects.map(serversOf)].flat();
 
-/** Processes share their ports if this is equal. Only Linux has more than one network on a machine. */
+/**
+ * Returns an id that is equal for processes that share their ports. Only Linux has more than one network on a machine.
+ */
 function networkId() {
   const boot = existsSync(BOOT_ID) ? readFileSync(BOOT_ID, 'utf8').trim() : hostname();
   return `${boot}/${existsSync(NAMESPACE) ? readlinkSync(NAMESPACE) : ''}`;
 }
 
-/** Null: the server announces its address in its output. @type {(server: Server) => { host: string, port: number } | null} */
+/**
+ * Returns the address of a server, or null if the server announces it in its output.
+ * @type {(server: Server) => { host: string, port: number } | null}
+ */
 function addressOf({ port, url }) {
   if (!url) return port ? { host: 'localhost', port: Number(port) } : null;
   const parsed = new URL(url);
@@ -37,7 +42,10 @@ function isListening(address) {
   }).finally(() => socket.destroy());
 }
 
-/** Prints the lines of `Framework.findPorts`. @param {Server[]} servers */
+/**
+ * Prints the lines of `Framework.findPorts`.
+ * @param {Server[]} servers
+ */
 async function printPorts(servers) {
   for (const server of servers) {
     const address = addressOf(server);
@@ -48,8 +56,9 @@ async function printPorts(servers) {
 }
 
 /**
- * Playwright gives each server a process group of its own, which would keep the port after a batch is killed. A child
- * that writes into a pipe of this process is not meant to outlive it, so a guard kills that group when this process dies.
+ * Makes sure that servers end with this process. Playwright gives each server a process group of its own, which would
+ * keep the port after a batch is killed. A child that writes into a pipe of this process is not meant to outlive it, so
+ * a guard kills that group when this process dies.
  */
 function guardServers() {
   const start = Reflect.get(ChildProcess.prototype, 'spawn');

@@ -10,7 +10,10 @@ const OPTION = ` --require "${String(env.QUORATE_TEST_IN)}/node_modules/preload.
 const load = Reflect.get(Module.prototype, 'load');
 let isAttached = true;
 
-/** Keeps the plugin out of all that the framework and its tests start. False: they have started the caller. */
+/**
+ * Keeps the plugin out of all that the framework and its tests start. Returns false if that was done before, which
+ * means that the framework or its tests have started the caller.
+ */
 function detach() {
   if (!isAttached) return false;
   isAttached = false;

@@ -23,7 +23,8 @@ module QuorateRSpec
       EVENTS.write("#{json_of(fields.merge(event: event))}\n")
     end
 
-    # Requiring the library for JSON would add methods to all objects, and could activate the wrong version of its gem.
+    # Encodes a value as JSON. Requiring the library for JSON would add methods to all objects, and could activate the
+    # wrong version of its gem.
     def json_of(value)
       case value
       when Hash then "{#{value.map { |key, one| "#{json_of(key.to_s)}:#{json_of(one)}" }.join(',')}}"
@@ -38,7 +39,8 @@ module QuorateRSpec
       text.dup.force_encoding(Encoding::UTF_8).scrub
     end
 
-    # A group belongs to the file that RSpec was loading, also if a helper in another file has defined it.
+    # Returns the file that RSpec was loading when the group was defined, even if a helper in another file has defined
+    # it.
     def file_of(group)
       File.expand_path(group.metadata[:rerun_file_path], PROJECT).delete_prefix(PROJECT)
     end
@@ -75,7 +77,7 @@ module QuorateRSpec
       listeners.any? { |one| !one.class.name.to_s.start_with?('RSpec::Core::') }
     end
 
-    # The hook of WebMock only turns WebMock off.
+    # Returns whether there is an after(:suite) hook. That of WebMock does not count, because it only turns WebMock off.
     def last_hook?(config)
       files = config.instance_variable_get(:@after_suite_hooks).map { |hook| hook.block.source_location&.first.to_s }
       files.any? { |file| !file.end_with?('/webmock/rspec.rb') }
@@ -129,7 +131,8 @@ module QuorateRSpec
       add(example, status: 'failed', message: message, output: output, selector: [example.id])
     end
 
-    # An error in a hook of a group or of the suite has no example. A quarantined failure would explain its exit code.
+    # Reports an error in a hook of a group or of the suite, which has no example. Otherwise it would show only in the
+    # exit code, where a quarantined failure would hide it.
     def message(notification)
       QuorateRSpec.emit('error', text: notification.message.to_s) if RSpec.world.non_example_failure
     end
@@ -171,7 +174,7 @@ module QuorateRSpec
 
     private
 
-    # Returns the exit code.
+    # Lists the files, and returns the exit code.
     def list(files)
       reason = files.empty? ? 'it selects no examples' : QuorateRSpec.reason_to_run_whole
       File.write(File.join(OUT, 'notes'), reason) if reason

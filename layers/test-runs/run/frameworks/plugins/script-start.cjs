@@ -16,7 +16,7 @@ function ask() {
   const words = ['node', execPath, ...execArgv, ...process.argv.slice(1)];
   const { status } = spawnSync('/bin/sh', [join(env.QUORATE_TEST_IN, 'ask.sh'), ...words], { stdio: 'inherit' });
   if (status !== RUN) process.exit(status ?? 1);
-  // What the tests start is a part of them.
+  // A framework that the tests start is a part of them, so the hooks are removed.
   delete env.QUORATE_TEST_STARTS;
   env.PATH &&= env.PATH.replaceAll(SHIMS, '');
 }
@@ -32,7 +32,10 @@ function withHooks({ args, envPairs: pairs }) {
   });
 }
 
-/** Package managers put their own programs in front of our shims, and `cross-env` may replace NODE_OPTIONS. */
+/**
+ * Restores the hooks in each child process, because package managers put their own programs in front of our shims, and
+ * `cross-env` may replace NODE_OPTIONS.
+ */
 function keepHooksInChildren() {
   const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
   ChildProcess.prototype.spawn = function (child) {

@@ -1,5 +1,5 @@
-// Lists or selects the tests of vitest, and reports them. Arguments cannot select files exactly, because
-// they match parts of paths. So it wraps the method with which vitest finds its files.
+// Lists or selects the tests of vitest, and reports them. Arguments cannot select files exactly, because they match
+// parts of paths. So this plugin wraps the method with which vitest finds its files.
 
 /** @import { SerializedError, TestCase, TestModule, TestSpecification, TestSuite, Vitest } from 'vitest/node' */
 /** @import { CaseResult, Test } from '../../../../../src/testing/test.ts' */
@@ -46,7 +46,10 @@ function attachmentsOf(test) {
   return files.length > 0 ? files.map(({ name, path }) => ({ name, path: batch.pathOf(path) })) : undefined;
 }
 
-/** Adds our reporter to those of the user, for which vitest has no flag. @param {string} folder its package */
+/**
+ * Adds our reporter to those of the user, for which vitest has no flag.
+ * @param {string} folder the folder of vitest's package
+ */
 export async function install(folder) {
   const { version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
   if (batch.isListing()) batch.requireVersion('vitest', version, '3', '6');
@@ -71,8 +74,8 @@ export async function install(folder) {
 }
 
 /**
- * Does with the coverage what `--merge-reports` does. That flag would also replay the failures of tests that have
- * passed in a retry, and its blobs name the folders of other workers.
+ * Merges the coverage as `--merge-reports` does. That flag is not used, because it would also replay the failures of
+ * tests that have passed in a retry, and its blobs name the folders of other workers.
  * @param {Vitest} vitest
  */
 async function mergeCoverage(vitest) {
@@ -85,7 +88,10 @@ async function mergeCoverage(vitest) {
   process.exit();
 }
 
-/** Reports a whole run of vitest 2 or older. @param {import('vitest').RunnerTestFile[]} files */
+/**
+ * Reports a whole run of vitest 2 or older.
+ * @param {import('vitest').RunnerTestFile[]} files
+ */
 function reportOldFiles(files = []) {
   const casesOf = (file, path, { tasks, result: { state, duration: ms = 0, errors = [] } = {} }) => {
     const status = { pass: 'passed', fail: 'failed' }[state] ?? 'skipped';
@@ -102,14 +108,18 @@ function reportOldFiles(files = []) {
 class Reporter {
   /** @type {Map<string | undefined, string>} */
   logs = new Map();
-  /** The part of `logs` that vitest would print for a test that passes. @type {Map<string | undefined, string>} */
+  /**
+   * The part of `logs` that vitest would print for a test that passes.
+   * @type {Map<string | undefined, string>}
+   */
   shownLogs = new Map();
   /** @type {Set<string>} */
   ended = new Set();
 
   /** @param {Vitest} vitest */
   constructor(vitest) {
-    const { config, projects, specifications } = (this.vitest = vitest);
+    this.vitest = vitest;
+    const { config, projects, specifications } = vitest;
     if (!coverageMaps.staysInProject(mergesCoverage(vitest))) config.coverage.reportsDirectory = batch.PARTIAL_COVERAGE;
     config.coverage.reporter.push(batch.lcovReporter(resolve(config.root, config.coverage.reportsDirectory)));
     if (batch.whole) return;
@@ -141,7 +151,7 @@ class Reporter {
     batch.list(tests, settings);
     if (!settings.undivided && tests.length > 0 && batch.awaitSelection()) return;
     await this.vitest.close();
-    // A file that cannot be imported fails when it runs.
+    // The listing passes even if a file cannot be imported, because that file fails when it runs.
     process.exit(0);
   }
 
@@ -208,7 +218,7 @@ class Reporter {
     try {
       if (this.vitest.config.onConsoleLog?.(content, type, this.taskOf(taskId)) === false) return;
     } catch {
-      // The reporters of vitest call it too, and they decide whether its error fails the run.
+      // The reporters of vitest call `onConsoleLog` too, and they decide whether its error fails the run.
     }
     this.shownLogs.set(taskId, (this.shownLogs.get(taskId) ?? '') + content);
   }
@@ -219,7 +229,7 @@ class Reporter {
     return task && this.vitest.state.getReportedEntity(task);
   }
 
-  /** The output of a failed test is shown with its failure. */
+  /** Shows the output of all but the failed tests, whose output is shown with their failure. */
   showLogs() {
     for (const [id, text] of this.shownLogs) {
       const task = this.taskOf(id);
@@ -237,7 +247,8 @@ class Reporter {
     const broken = [module, ...module.children.allSuites()].filter((suite) => suite.errors().length > 0);
     if (broken.length === 0 && tests.some((test) => test.result().state === 'pending')) return;
     const msOf = (some) => some.reduce((sum, test) => sum + (test.diagnostic()?.duration ?? 0), 0);
-    const [ids, now] = [batch.whole ? [groupOf(module)] : idsIn(module), performance.now()];
+    const ids = batch.whole ? [groupOf(module)] : idsIn(module);
+    const now = performance.now();
     const sharedMs = Math.max(now - (this.since ?? now) - msOf(tests), 0) / ids.length;
     this.since = now;
     for (const id of ids) {
@@ -267,7 +278,10 @@ class Reporter {
     batch.emit(errors.every(({ message }) => message?.startsWith('[vitest-pool]')) ? 'problem' : 'error', { text });
   }
 
-  /** Later failures show only in the exit code, which failed tests have set already. They may be quarantined. */
+  /**
+   * Reports a failure after the tests as an error. Such a failure shows only in the exit code, which failed tests have
+   * set already, and those tests may be quarantined.
+   */
   watchTeardown() {
     process.exitCode = 0;
     process.prependListener('exit', (code) => {

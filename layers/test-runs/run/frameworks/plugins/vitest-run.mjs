@@ -5,7 +5,10 @@
 import { Worker } from 'node:worker_threads';
 import batch from './batch.cjs';
 
-/** The tests of the batch, once it is known. @type {Map<string, string[]>} */
+/**
+ * The ids of the batch's tests by their group. The map is empty until the batch is known.
+ * @type {Map<string, string[]>}
+ */
 const idsByGroup = new Map();
 
 /** @type {(file: TestModule | TestSpecification) => string} */
@@ -20,8 +23,8 @@ export const hasThresholds = ({ config: { coverage } }) =>
   coverage.enabled && Object.values(coverage.thresholds ?? {}).some(Boolean);
 
 /**
- * Whether merging gives the coverage of a single run. Before version 4, the provider v8 takes its branches from the
- * blocks that have run, so each batch has other branches.
+ * Returns whether merging gives the coverage of a single run. Before version 4, the provider v8 takes its branches from
+ * the blocks that have run, so each batch has other branches.
  * @type {(vitest: Vitest) => boolean}
  */
 export function mergesCoverage(vitest) {
@@ -33,7 +36,7 @@ export function mergesCoverage(vitest) {
 }
 
 /**
- * The setting that keeps the files of a project in one process.
+ * Returns the setting that keeps the files of a project in one process, if there is one.
  * @type {(project: TestProject) => string | undefined}
  */
 function serialSetting({ config, vitest, vite }) {
@@ -53,7 +56,10 @@ function serialSetting({ config, vitest, vite }) {
   return isAsked && Number(config.maxWorkers ?? root.maxWorkers) === 1 ? '`maxWorkers: 1`' : undefined;
 }
 
-/** Undefined: the file is on its own. @type {(file: TestSpecification) => string | undefined} */
+/**
+ * Returns the unit that a file shares with others, or undefined if the file is a unit of its own.
+ * @type {(file: TestSpecification) => string | undefined}
+ */
 export function unitOf({ project, pool }) {
   if (serialSetting(project)) return batch.SERIAL;
   // The compiler checks the whole project, however few files it is asked for.
@@ -78,7 +84,7 @@ export function configured(vitest, files) {
   return { notices, updates, undivided, sharesProcess, defersThresholds, allowsEmpty: Boolean(passWithNoTests) };
 }
 
-/** Each vitest numbers its own workers from 1. */
+/** Gives vitest's workers numbers that are unique in the run. Each vitest would number its own workers from 1. */
 export function numberWorkers() {
   let files = 0;
   const rewrite = (message) => {
@@ -128,7 +134,10 @@ export function runByUnits(vitest, onStart) {
   };
 }
 
-/** The files for each call of the pool, in the order of the batch. @param {TestSpecification[]} files */
+/**
+ * Returns the files for each call of the pool, in the order of the batch.
+ * @param {TestSpecification[]} files
+ */
 function partsOf(files) {
   const order = new Map([...idsByGroup.keys()].map((group, at) => [group, at]));
   files.sort((a, b) => order.get(groupOf(a)) - order.get(groupOf(b)));

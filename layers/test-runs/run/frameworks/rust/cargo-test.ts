@@ -10,9 +10,12 @@ import { cargoPrelude, updatesSnapshots } from './cargo.ts';
 import { readCargoText, readLibtestOutput } from './libtest-output.ts';
 
 /**
- * Cargo starts this before each test program and instead of rustdoc. It prints a key for the program, and runs it only if
- * that is a line of the file `selected`. What the program starts in turn, such as doctests, runs unchanged.
- * `omits.LINE` names cases to skip. `--exact` would also change the meaning of the user's filters.
+ * The script that Cargo starts before each test program and instead of rustdoc. It prints a key for the program, and
+ * runs the program only if that key is a line of the file `selected`. What the program starts in turn, such as
+ * doctests, runs unchanged.
+ *
+ * The file `omits.LINE` names the cases to skip. `--exact` is added only if the user has no filters, because it would
+ * also change their meaning.
  */
 const SELECT = `[ -z "$QUORATE_CARGO_SELECTED" ] || exec "$@"
 name=\${1##*/}
@@ -36,7 +39,7 @@ export QUORATE_RUSTDOC="\${RUSTDOC:-rustdoc}" RUSTDOC="$QUORATE_TEST_IN/rustdoc"
 export CARGO_TERM_QUIET=false CARGO_TERM_VERBOSE=false`;
 const ADDED = `--no-fail-fast --config "target.'cfg(all())'.runner = ['sh', '$QUORATE_TEST_IN/select']"`;
 
-/** They decide nothing about a test, and a batch needs its own values. */
+/** The flags that a batch replaces with its own values. None of them affects the result of a test. */
 const REPLACED = {
   cargo: /^(?:-q|--quiet|-v+|--verbose|--no-fail-fast|--(?:color|message-format|target-dir)(?:=.*)?)$/,
   harness: /^(?:-q|--quiet|--format(?:=.*)?)$/,
@@ -49,7 +52,7 @@ const DOCTESTS = 'doctests';
 interface Program {
   readonly key: string;
   readonly packageName: string;
-  /** Its main file, or `DOCTESTS`. */
+  /** The program's main file, or `DOCTESTS`. */
   readonly source: string;
 }
 
@@ -121,7 +124,10 @@ function cargoCommand(command: readonly string[]): string {
   return `${without(command.slice(0, end), REPLACED.cargo)} ${ADDED} ${without(command.slice(end), REPLACED.harness)}`;
 }
 
-/** Cargo announces each program, and then `SELECT` prints its key. Null: another runner has started them. */
+/**
+ * Returns the programs by their ids, or null if another runner has started them. Cargo announces each program, and then
+ * `SELECT` prints its key.
+ */
 async function programsIn(lines: AsyncIterable<string>): Promise<ReadonlyMap<string, Program> | null> {
   const programs = new Map<string, Program>();
   const sources: string[] = [];

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import type { FrameworkRequest } from '../common/framework.ts';
 
-/** Jobs have their own `$HOME`, where rustup finds no toolchains. */
+/** A script that finds Cargo and the toolchains. Jobs have their own `$HOME`, in which rustup would find none. */
 export const FIND_RUST = `eval "_account=~$(id -un 2>/dev/null)"
 _cargo=$(command -v cargo) || [ ! -d "$_account/.cargo/bin" ] || PATH="$PATH:$_account/.cargo/bin"
 for _home in "$HOME" "\${_cargo%/.cargo/bin/cargo}" "$_account"; do
@@ -12,8 +12,9 @@ for _home in "$HOME" "\${_cargo%/.cargo/bin/cargo}" "$_account"; do
 done`;
 
 /**
- * Cargo compiles a dependency again if its path has changed, and the cache has another one in each job. So the cache keeps
- * the name of a link to its job. Copies of a cache on one machine choose other names when they meet.
+ * A script that chooses the target folder on a cluster. Cargo compiles a dependency again if its path has changed, and
+ * the cache has another path in each job. So the cache is reached through a link to the job's folder, and stores the
+ * name of that link. If two copies of a cache meet on one machine, the later one chooses another name.
  */
 const TARGET_ON_CLUSTER = `link=/tmp/quorate-cargo-$(cat "$QUORATE_TEST_CACHE/cargo-link" 2>/dev/null | tr -cd 0-9)
 if [ -e "$link" ] || ! ln -sn "$_work" "$link" 2>/dev/null; then
@@ -23,7 +24,10 @@ fi
 [ "$HOME" != "$_work/home" ] || export CARGO_HOME="\${CARGO_HOME:-$link/home/.cargo}"
 target=$link/cache/cargo-target`;
 
-/** A folder in `$saved` belongs to a worker for as long as the link next to it leads to that worker. */
+/**
+ * A script that chooses the target folder of a local worker. A folder in `$saved` belongs to a worker for as long as
+ * the link next to it leads to that worker.
+ */
 const LOCAL_TARGET = `if mkdir -p "$saved" && touch "$saved"; then
   find "\${saved%/*}" -mindepth 1 -maxdepth 1 -mmin +${LIMITS.testDependenciesTtlMs / 60_000} -exec rm -rf {} +
 else saved=$_work; fi
@@ -33,7 +37,10 @@ until [ "$target.owner" -ef "$_work" ]; do
   ln -sn "$_work" "$target.owner" 2>/dev/null || { [ -L "$target.owner" ] && target=$target+; } || exit
 done`;
 
-/** Tests could find the programs, scratch files and generated sources of another branch, which Cargo never removes. */
+/**
+ * A script that removes the project's own output. Otherwise tests could find the programs, scratch files and generated
+ * sources of another branch, which Cargo never removes.
+ */
 const REMOVE_OWN_OUTPUT = `generating=$(find "$_work/project" -name build.rs | while IFS= read -r script; do
     cd "\${script%/*}" && [ ! -e .cargo-checksum.json ] && sed -n 's/^name *= *.\\([[:alnum:]_-]*\\).*/\\1/p' Cargo.toml
   done 2>/dev/null)
@@ -44,10 +51,12 @@ const REMOVE_OWN_OUTPUT = `generating=$(find "$_work/project" -name build.rs | w
   done`;
 
 /**
- * Cargo compares only the times of the project's own files, which say nothing in a copy. All that other workers have
- * compiled therefore becomes older than any source. Crates from registries and git stay valid, since versions identify them.
- * Tests may write to `target`, or start programs in it. What a build script writes among the sources may be removed
- * before the next step, so it then has to run again.
+ * A script that prepares the chosen target folder. Cargo compares only the times of the project's own files, which say
+ * nothing in a copy. All that other workers have compiled is therefore made older than any source. Crates from
+ * registries and git stay valid, since versions identify them.
+ *
+ * The link `target` exists because tests may write to that folder, or start programs in it. What a build script writes
+ * among the sources may be removed before the next step, so the build script then has to run again.
  */
 const USE_TARGET = `if [ "$(cat "$_work/cargo-target" 2>/dev/null)" != "$target" ]; then
   ${REMOVE_OWN_OUTPUT}
@@ -76,8 +85,9 @@ const UPDATING: Readonly<Record<string, RegExp>> = {
 };
 
 /**
- * Starts each step. It gives the worker a target folder of its own, which keeps the dependencies between runs.
- * @param folder of the command on this machine
+ * Returns the script that starts each step. It gives the worker a target folder of its own, which keeps the
+ * dependencies between runs.
+ * @param folder the folder of the command on this machine
  */
 export function cargoPrelude(folder: string): string {
   return `${FIND_RUST}
@@ -86,11 +96,12 @@ case $QUORATE_TEST_CACHE in "$_work"/*) ${TARGET_ON_CLUSTER} ;; *) ${LOCAL_TARGE
 ${USE_TARGET}`;
 }
 
+/** Returns whether the command may write snapshots or other expected results, which must then be returned. */
 export async function updatesSnapshots({ command, folder, env = {} }: FrameworkRequest): Promise<boolean> {
   if (command.includes('--bless')) return true;
   if (Object.entries(UPDATING).some(([name, value]) => value.test(env[name] ?? ''))) return true;
   if (env['CI'] || (env['INSTA_UPDATE'] ?? 'auto') !== 'auto') return false;
-  // By default, insta leaves `.snap.new` files for `cargo insta review`.
+  // By default, insta leaves `.snap.new` files for `cargo insta review`. A file that cannot be read names no insta.
   const texts = ['Cargo.toml', 'Cargo.lock'].map((name) => readFile(join(folder, name), 'utf8').catch(() => ''));
   return (await Promise.all(texts)).some((text) => /^insta\b|^name = "insta"$/m.test(text));
 }

@@ -3,14 +3,14 @@ import type { CaseResult, TestResult } from '../../../../../src/testing/test.ts'
 import { clipOutput } from '../../results/describe-case.ts';
 import { appendLine, summaryOf } from '../common/transcript.ts';
 
-/** The exit code of libtest. */
+/** The exit code of libtest if tests have failed. */
 const FAILED = 101;
-/** A shell adds the number of a signal to it. */
+/** The exit code of a program that a signal has ended is this number plus that of the signal. */
 const SIGNALLED = 128;
 const MODE = / - (?:should panic|compile fail|compile)$/;
 const SECTION = /^---- (?<name>.+?)(?: stdout)? ----$/;
 const SUMMARY = /^test result: .*finished in (?<seconds>[\d.]+)s/;
-/** In which order lines explain a failure. */
+/** The lines that may explain a failure, with the best one first. */
 const REASONS = [
   /^(?:note: test did not panic|note: panic did not contain|Test compiled successfully|Test executable succeeded).*/m,
   /^thread '[^\n]{0,1000} panicked at [^\n]*:\n(.+)/m,
@@ -19,26 +19,26 @@ const REASONS = [
 
 interface Case {
   readonly name: string;
-  /** Null: its status has not followed its name. */
+  /** The status, or null if none has followed the name. */
   status: CaseResult['status'] | null;
   output: string;
-  /** The text of its attribute `ignore`. */
+  /** The text of the test's attribute `ignore`. */
   readonly skipReason: string | undefined;
 }
 
 interface Output {
   readonly started: Case[];
-  /** The latest with each name. */
+  /** The latest case with each name. */
   readonly cases: Map<string, Case>;
   /** Everything that the program has printed. */
   readonly all: { output: string };
-  /** Null: it has printed no summary. */
+  /** The time in the summaries, or null if the program has printed no summary. */
   ms: number | null;
 }
 
 /**
- * The result of a program that has ended. One with `harness = false` may print anything, and is then one case.
- * Stable Rust has no other format for the results than this one.
+ * Reads the result of a program that has ended from its text output, since stable Rust has no other format for results.
+ * A program with `harness = false` may print anything, and is then one case.
  */
 export async function readLibtestOutput(
   suite: string,
@@ -61,7 +61,7 @@ export async function readLibtestOutput(
   return { ms: ms ?? 0, cases };
 }
 
-/** The cases in the output of a whole `cargo test`. Those of different programs may have equal names. */
+/** Returns the cases in the output of a whole `cargo test`. Cases of different programs may have equal names. */
 export async function readCargoText(lines: AsyncIterable<string>): Promise<readonly CaseResult[]> {
   const { started, ms } = await scan(lines);
   return (ms === null ? [] : started).map(({ name, status, output, skipReason }) => ({
@@ -72,7 +72,7 @@ export async function readCargoText(lines: AsyncIterable<string>): Promise<reado
   }));
 }
 
-/** The line that explains the failure of a test, which is usually the message of its panic. */
+/** Returns the line that explains the failure of a test, which is usually the message of its panic. */
 export function panicIn(output: string): string | undefined {
   const [line, detail] = REASONS.map((reason) => reason.exec(output)).find((match) => match !== null) ?? [];
   return line && summaryOf(detail ?? line);
@@ -83,7 +83,10 @@ function failure(output: string, exitCode: number): Omit<CaseResult, 'suite' | '
   return { status: 'failed', ms: 0, message, output: clipOutput(output) };
 }
 
-/** Tests and their children print between a name and its status, so the list of failures at the end decides. */
+/**
+ * Parses the output of test programs. Tests and their children may print between a name and its status, so the list of
+ * failures at the end decides.
+ */
 async function scan(lines: AsyncIterable<string>): Promise<Output> {
   const read: Output = { started: [], cases: new Map(), all: { output: '' }, ms: null };
   let section: Case | undefined = undefined;
@@ -124,9 +127,14 @@ function startCase({ started, cases }: Output, line: string): readonly Case[] {
   // Other text that looks similar has spaces, which only the names of doctests contain.
   if (start > 0 && name.replace(MODE, '').includes(' ')) return [];
   const [word, skipReason] = /^(?:ok$|FAILED$|ignored\b(?:, (.+))?)/.exec(line.slice(end + ' ... '.length)) ?? [];
-  const status = word === undefined ? null : word === 'ok' ? 'passed' : word === 'FAILED' ? 'failed' : 'skipped';
-  const one: Case = { name: name.replace(MODE, ''), status, output: '', skipReason };
-  cases.set(one.name, one);
-  started.push(one);
-  return [one];
+  const added: Case = { name: name.replace(MODE, ''), status: statusOf(word), output: '', skipReason };
+  cases.set(added.name, added);
+  started.push(added);
+  return [added];
+}
+
+function statusOf(word: string | undefined): Case['status'] {
+  if (word === undefined) return null;
+  if (word === 'ok') return 'passed';
+  return word === 'FAILED' ? 'failed' : 'skipped';
 }

@@ -11,10 +11,13 @@ import { appendLine } from '../common/transcript.ts';
 import { cargoPrelude, updatesSnapshots } from './cargo.ts';
 import { panicIn } from './libtest-output.ts';
 
-/** Each test is an argument, and macOS allows 1 MiB for all of them. */
+/** The most tests in a batch. Each test is an argument, and macOS allows 1 MiB for all of them. */
 const BATCH_TESTS = 1000;
 const REPORTING = 'export NEXTEST_STATUS_LEVEL=skip NEXTEST_FAILURE_OUTPUT=immediate';
-/** nextest writes its JUnit file below `target`, which would otherwise be a link to a folder outside of the project. */
+/**
+ * A script that creates `target` as a real folder. nextest writes its JUnit file below `target`, which would otherwise
+ * be a link to a folder outside of the project.
+ */
 const OWN_TARGET = '[ ! -f Cargo.toml ] || mkdir -p target';
 const EVENT = /^ {0,12}(?:TRY \d+ )?([A-Z][A-Z\d +-]{0,15}) \[ *(?:([\d.]+)s)?\] (?:\([^)]*\))? *(\S+) +(\S.*)$/;
 const PASSED = /^(?:PASS|LEAK|TIMEOUT-PASS|TMPASS)$/;
@@ -24,7 +27,7 @@ const LISTING = z.object({
   'rust-suites': z.record(z.string(), z.object({ testcases: z.record(z.string(), LISTED) })),
 });
 
-/** A batch has its own values for these. */
+/** The flags that a batch replaces with its own values. */
 const REPLACED: Flags = {
   '--color': 1,
   '--noTests': 1,
@@ -33,9 +36,12 @@ const REPLACED: Flags = {
   '--noFailFast': 0,
   '--failFast': 0,
 };
-/** The listing has applied them. */
+/** The flags that select tests. Batches drop them, because the listing has applied them. */
 const FILTERS: Flags = { '-E': 1, '--filterset': 1, '--filterExpr': 1, '--partition': 1 };
-/** `list` does not accept them. With any other such flag, the command runs whole. */
+/**
+ * The flags that `run` accepts but `list` does not. With any other such flag, the listing fails and the command runs
+ * whole.
+ */
 const OF_RUN: Flags = {
   '-j': 1,
   '--testThreads': 1,
@@ -44,26 +50,30 @@ const OF_RUN: Flags = {
   '--finalStatusLevel': 1,
   '--hideProgressBar': 0,
 };
-/** In flags and in the configuration. nextest applies these limits only to the tests of one process. */
+/**
+ * Finds a limit on threads in the flags or the configuration. nextest applies such limits only to the tests of one
+ * process.
+ */
 const LIMITS_THREADS = /^[ \t]*(?:test-group|threads-required)|(?: -j|test-threads)[ =]*1\b/m;
 
 export async function detectNextest(request: FrameworkRequest): Promise<Framework | null> {
   const { command, name, folder } = request;
-  const at = command.indexOf('nextest');
+  const nextestIndex = command.indexOf('nextest');
   if (name !== 'nextest' && !/^cargo(?:-nextest)?$/.test(basename(command[0] ?? ''))) return null;
-  if (at === -1 || !['run', 'r'].includes(command[at + 1] ?? '')) return null;
+  if (nextestIndex === -1 || !['run', 'r'].includes(command[nextestIndex + 1] ?? '')) return null;
   const prelude = `${cargoPrelude(folder)}\n${REPORTING}`;
   const observer: Observer = {
     step: (whole) => ({ script: `${prelude}\n${shellWords(whole)}` }),
     readCases: async (result) => [...(await readCases(result)).values()],
   };
+  // A project need not have a configuration.
   const config = await readFile(join(folder, '.config/nextest.toml'), 'utf8').catch(() => '');
   const keepsReport = request.isFollowed === true && config.includes('junit');
   const isLimited = LIMITS_THREADS.test(`${command.join(' ')}\n${config}`);
   if (isLimited && !request.needsList)
     throw new NotDivided('its test groups or thread limits would not hold between workers', observer);
-  const nextest = shellWords(command.slice(0, at + 1));
-  const args = withoutFlags(command.slice(at + 2), REPLACED);
+  const nextest = shellWords(command.slice(0, nextestIndex + 1));
+  const args = withoutFlags(command.slice(nextestIndex + 2), REPLACED);
   const list = `${nextest} list -T json ${shellWords(withoutFlags(args, OF_RUN))} >"$QUORATE_TEST_OUT/list"`;
   return {
     name: 'nextest',
@@ -91,7 +101,9 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
   };
 }
 
-/** Ignored tests are listed too, so that they count as skipped, unless there are no others. */
+/**
+ * Returns the selected tests. Ignored tests are listed too, so that they count as skipped, unless there are no others.
+ */
 async function readList(result: StepResult): Promise<readonly Test[]> {
   const { data } = LISTING.safeParse(
     parseJsonOrNull((await Array.fromAsync(readStepLines(result, 'list'))).join('\n')),
@@ -109,18 +121,24 @@ function exactFilter({ suite, name }: Pick<Test, 'suite' | 'name'>): string {
   return `binary_id(=${suite}) & test(=${name?.replaceAll(/[\\),]/g, '\\$&')})`;
 }
 
-/** The JUnit file of nextest can be requested only in the configuration of the project, so its log is read. */
+/**
+ * Reads the cases from the log of nextest, because its JUnit file can be requested only in the configuration of the
+ * project.
+ */
 async function readCases(result: StepResult): Promise<ReadonlyMap<string, CaseResult>> {
   const cases = new Map<string, CaseResult & { output: string }>();
   let current = { output: '' };
   for await (const line of readStepLines(result, 'command.log')) {
     if (line.startsWith('     Summary [')) break;
     const [, word = '', seconds, suite = '', name = ''] = EVENT.exec(line) ?? [];
-    const status = PASSED.test(word) ? 'passed' : word === 'SKIP' ? 'skipped' : 'failed';
-    const one = { suite, name, status, ms: Math.round(Number(seconds) * 1000) || 0, output: '' } as const;
-    // A retry by nextest replaces the earlier result.
-    if (word === 'SKIP' || (seconds && !word.startsWith('SETUP'))) cases.set(`${suite} ${name}`, (current = one));
-    else appendLine(current, line.replace(/^ {4}/, ''));
+    const verdict = PASSED.test(word) ? 'passed' : 'failed';
+    const status = word === 'SKIP' ? 'skipped' : verdict;
+    const reported = { suite, name, status, ms: Math.round(Number(seconds) * 1000) || 0, output: '' } as const;
+    if (word === 'SKIP' || (seconds && !word.startsWith('SETUP'))) {
+      // A retry by nextest replaces the earlier result.
+      cases.set(`${suite} ${name}`, reported);
+      current = reported;
+    } else appendLine(current, line.replace(/^ {4}/, ''));
   }
   for (const one of cases.values().filter(({ status }) => status === 'failed'))
     Object.assign(one, { selector: ['-E', exactFilter(one)], message: panicIn(one.output) });

@@ -13,7 +13,7 @@ from quorate_step import IS_ONE_UNIT, NEEDS_LIST, STEP, Fields, Selection, emit,
 
 
 def failed_teardowns(error: BaseException) -> list[str | None]:
-    """For each error of a group, the shared fixture whose teardown has raised it, or None."""
+    """Returns the shared fixture whose teardown has raised the error, or None, for each error of a group."""
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
     fixtures = [frame.f_locals.get("self") for frame in frames if frame.f_code.co_name == "finish"]
     shared = [one.argname for one in fixtures if type(one).__name__ == "FixtureDef" and one.scope != "function"]
@@ -25,12 +25,15 @@ def failed_teardowns(error: BaseException) -> list[str | None]:
 
 
 class Selector:
+    """Lists the collected tests, and starts a batch with those that this process is given."""
+
     def __init__(self, mode: str | None) -> None:
         self.mode = mode
         self.collected: dict[pytest.Item, int] = {}
         # The files that skip themselves or cannot be imported. Each counts as a test.
         self.uncollected: list[pytest.CollectReport] = []
-        # Of a session that is one unit. They are left out of its exit code, where they would hide a failed check.
+        # The number of failures in a session that is one unit. They are left out of its exit code, where they would
+        # hide a failed check.
         self.failures = 0
         self.has_only_listed = False
 
@@ -77,7 +80,8 @@ class Selector:
     def pytest_runtestloop(self, session: pytest.Session) -> HookWrapper:
         selection = self.select(session)
         if selection is None:
-            self.has_only_listed, session.items = bool(session.items) and not session.testsfailed, []
+            self.has_only_listed = bool(session.items) and not session.testsfailed
+            session.items = []
             yield
             return
         export_coverage_run()
@@ -93,8 +97,12 @@ class Selector:
 
 
 class Batch:
+    """Runs the selected tests, claims their units, and reports their cases."""
+
     def __init__(self, session: pytest.Session, selection: Selection) -> None:
-        self.session, self.selection, self.collected = session, selection, session.items
+        self.session = session
+        self.selection = selection
+        self.collected = session.items
         tests = {item: test_of(id_of(item)) for item in session.items}
         self.tests = {item: test for item, test in tests.items() if test in selection.unit_of}
         self.reports: list[pytest.TestReport] = []
@@ -114,7 +122,7 @@ class Batch:
         return self.selection.unit_of[self.tests[item]]
 
     def may_start(self, item: pytest.Item | None) -> bool:
-        """Claims its unit. If another worker has taken that, the loop of pytest ends before the item."""
+        """Claims the item's unit. If another worker has taken that, the loop of pytest ends before the item."""
         if item not in self.tests or self.selection.claim(self.unit_of(item)):
             return True
         if item in self.items:
@@ -123,7 +131,7 @@ class Batch:
 
     @pytest.hookimpl(trylast=True)
     def pytest_runtest_teardown(self, nextitem: pytest.Item | None) -> None:
-        """This is the last moment at which a test can become the last one, which tears down the shared fixtures."""
+        """Claims the next item, at the last moment at which this test can still tear down the shared fixtures."""
         if not self.may_start(nextitem):
             self.session._setupstate.teardown_exact(None)
 
@@ -132,7 +140,8 @@ class Batch:
         report = (yield).get_result()
         if call.when == "setup":
             self.output_folder = (getattr(item, "funcargs", None) or {}).get("output_path")
-        # pytest blames the test that happens to run then. Alone it would pass, and the failure would count as flaky.
+        # pytest blames a shared fixture's failed teardown on the test that happens to run then. Alone that test would
+        # pass, and the failure would count as flaky.
         fixtures = failed_teardowns(call.excinfo.value) if call.excinfo and report.failed else []
         if not any(fixtures):
             return
@@ -162,10 +171,11 @@ class Batch:
             return
         # An id that has changed since the listing would select nothing in the next process.
         selected = item.nodeid if test in self.selection.listed else function_of(item.nodeid)
-        cases, attachments = cases_of(item.config, self.reports, selected), attachments_of(item, self.output_folder)
+        cases = cases_of(item.config, self.reports, selected)
+        attachments = attachments_of(item, self.output_folder)
         if cases and attachments:
             cases[0].update(attachments=attachments)
-        # For a quick test, the hooks and reports around its phases take longer than these.
+        # The whole time is measured, because the hooks and reports of a quick test take longer than its phases.
         self.selection.add(test, cases, 1000 * (now() - start))
         # The teardown may have failed, or a plugin may have run it in another process.
         self.may_start(nextitem)

@@ -23,7 +23,7 @@ def group_of(node: pytest.Item | pytest.Collector) -> str:
 
 
 def names_of(node_id: str) -> dict[str, str]:
-    """The names that the test has in the JUnit XML of pytest."""
+    """Returns the names that the test has in the JUnit XML of pytest."""
     function, bracket, parameters = node_id.partition("[")
     path, *inner = function.split("::")
     *suite, name = [re.sub(r"\.py$", "", path).replace("/", "."), *inner]
@@ -66,7 +66,7 @@ def case_of(config: pytest.Config, reports: Sequence[Any], selected: str) -> Fie
 
 
 def cases_of(config: pytest.Config, reports: Sequence[Any], selected: str) -> list[Fields]:
-    """The case of a test, and one for each subtest that pytest counts among its failed or skipped tests."""
+    """Returns the case of a test, and one for each subtest that pytest counts among its failed or skipped tests."""
     own = [one for one in reports if not hasattr(one, "context")]
     cases = [case_of(config, own, selected)] if own else []
     for subtest in (one for one in reports if hasattr(one, "context") and not one.passed):
@@ -77,12 +77,12 @@ def cases_of(config: pytest.Config, reports: Sequence[Any], selected: str) -> li
 
 
 def outside_case(config: pytest.Config, report: Any) -> Fields:
-    """For a collector or a subtest, which have no case if they pass."""
+    """Returns the case of a collector or a subtest, which have no case if they pass."""
     return dict(case_of(config, [report], report.nodeid), **({"outside": True} if report.failed else {}))
 
 
 def attachments_of(item: pytest.Item, output_folder: object) -> list[dict[str, str]]:
-    """The files in the project that the test has recorded as properties, and those in the folder of Playwright."""
+    """Returns the files of the project that the test has recorded as properties or that are in Playwright's folder."""
     paths = [os.fspath(value) for _, value in item.user_properties if isinstance(value, (str, os.PathLike))]
     if isinstance(output_folder, str):
         paths += [os.path.join(folder, name) for folder, _, names in os.walk(output_folder) for name in sorted(names)]

@@ -1,4 +1,4 @@
-"""The threshold and the reports of pytest-cov. Batches only leave their data; the last step gives it all of that."""
+"""Handles the threshold and the reports of pytest-cov. Batches only save their data, and the last step merges it."""
 
 from __future__ import annotations
 
@@ -20,6 +20,8 @@ def coverage_of(config: pytest.Config) -> Any:
 
 
 class CoveragePart:
+    """Turns off the threshold in a batch, and saves the batch's data for the last step."""
+
     @pytest.hookimpl(hookwrapper=True, tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> HookWrapper:
         plugin = coverage_of(session.config)
@@ -32,7 +34,7 @@ class CoveragePart:
 
 
 class Conclusion:
-    """Runs no test, so only the threshold can fail it."""
+    """Gives pytest-cov the data of all batches. The session runs no test, so only the threshold can fail it."""
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_collection(self, session: pytest.Session) -> bool:

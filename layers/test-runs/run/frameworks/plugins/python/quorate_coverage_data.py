@@ -17,18 +17,22 @@ RUN_PART = "final-run.json"
 
 
 def portable(path: str) -> str:
-    """Both forms of a path: each worker has its own copy of the project, but they may share installed packages."""
+    """Encodes a path both as it is and relative to the project.
+
+    Each worker has its own copy of the project, but workers may share installed packages.
+    """
     return json.dumps([path, os.path.relpath(path, PROJECT) if os.path.isabs(path) else None])
 
 
 def local(name: str) -> str:
+    """Decodes the result of `portable` into a path on this worker."""
     path, relative = json.loads(name)
     here = relative and os.path.normpath(os.path.join(PROJECT, relative))
     return here if here and (here.startswith(PROJECT) or os.path.exists(here)) else path
 
 
 def measurements_of(data: Any) -> dict[str, dict[str, Any]]:
-    """The lines or arcs of each file, by their context. Only later steps can ask for a context."""
+    """Returns the lines or arcs of each file, by their context. Only later steps of a script can ask for a context."""
     read = data.arcs if data.has_arcs() else data.lines
     contexts = (IS_FOLLOWED and data.measured_contexts()) or {""}
     if len(contexts) == 1:
@@ -70,13 +74,13 @@ def restore(coverage: Any, name: str) -> None:
 
 
 def coverage_run() -> Any:
-    """The measurement of `coverage run`, if that command has started this process."""
+    """Returns the measurement of `coverage run`, if that command has started this process."""
     module: Any = sys.modules.get("coverage")
     return module and "QUORATE_TEST_COVERAGE_RUN" in os.environ and module.Coverage.current()
 
 
 def export_coverage_run() -> None:
-    """In a batch under `coverage run`, returns the data once it is saved."""
+    """Makes a batch under `coverage run` export its data when the process exits, after coverage.py has saved it."""
     coverage = coverage_run()
     if not coverage:
         return
@@ -96,7 +100,7 @@ def export_coverage_run() -> None:
 
 
 def conclude_coverage_run() -> None:
-    """In the last step, gives `coverage run` the data of the batches, which it then saves where the user expects it."""
+    """Gives `coverage run` the data of the batches in the last step. It then saves that where the user expects it."""
     coverage = coverage_run()
     if coverage:
         # The way in which this process ends is not a path that the tests have taken.

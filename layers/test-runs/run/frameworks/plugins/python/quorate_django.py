@@ -53,7 +53,7 @@ def rename_databases() -> None:
 
 
 def shared_name(connection: Any) -> str | None:
-    """The name of its test database, unless that exists only in this process."""
+    """Returns the name of the connection's test database, or None if that exists only in this process."""
     name = connection.settings_dict["TEST"]["NAME"]
     if connection.vendor == "sqlite":
         return None if not name or connection.creation.is_in_memory_db(name) else name

@@ -29,7 +29,10 @@ def session_hooks(config: pytest.Config) -> Iterator[str]:
 
 
 def has_returned(hook: Any) -> bool:
-    """A `pytest_cmdline_main` that is no longer on the stack has left the session to pytest, and sees no test."""
+    """Returns whether a `pytest_cmdline_main` is no longer on the stack.
+
+    Such a hook has left the session to pytest, and sees no test.
+    """
     if hook.hookwrapper or getattr(hook, "wrapper", False):
         return False
     code, frame = getattr(hook.function, "__code__", None), inspect.currentframe()

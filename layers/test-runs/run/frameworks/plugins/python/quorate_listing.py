@@ -16,7 +16,8 @@ from quorate_step import IS_FOLLOWED, REQUEST, SPLIT, STOPS_EARLY, Fields, funct
 
 # The markers of pytest-dependency, pytest-depends, pytest-order and pytest-ordering.
 RELATIONS = ("dependency", "depends", "order", "run")
-RELATED, GROUP = "<related>", "xdist_group"
+RELATED = "<related>"
+GROUP = "xdist_group"
 # The flags with which known plugins need the whole session, by the names of their options.
 SESSION_OPTIONS = {
     "lf": "--last-failed",
@@ -66,7 +67,10 @@ def reasons_for_one_process(session: pytest.Session, mode: str | None) -> Iterat
 
 
 def reads_worker_name(session: pytest.Session) -> bool:
-    """Without -n, workers have no names, so such tests would share the databases and ports that they name with them."""
+    """Returns whether the tests ask for the name of their worker of xdist.
+
+    Without -n, workers have no names, so such tests would share the databases and ports that they name after them.
+    """
     files = {str(getattr_static(module, "__file__", "")) for module in list(sys.modules.values())}
     own = (Path(file) for file in files if file.startswith(str(session.config.rootpath)) and "-packages/" not in file)
     has_fixture = any("worker_id" in getattr(item, "fixturenames", ()) for item in session.items)
@@ -74,9 +78,10 @@ def reads_worker_name(session: pytest.Session) -> bool:
 
 
 def xdist_mode(options: Namespace) -> str | None:
-    """How xdist would distribute the tests. None: it is off."""
+    """Returns how xdist would distribute the tests, or None if it is off."""
     given = vars(options)
-    processes, mode = given.get("numprocesses"), "load" if given.get("distload") else given.get("dist", "no")
+    processes = given.get("numprocesses")
+    mode = "load" if given.get("distload") else given.get("dist", "no")
     if processes == 0 or not (processes or (given.get("tx") and mode != "no")):
         return None
     if 1 in (processes, given.get("maxprocesses")):
@@ -85,7 +90,7 @@ def xdist_mode(options: Namespace) -> str | None:
 
 
 def imports_dependency(module: object) -> bool:
-    """Whether it can call `depends` of pytest-dependency, whose arguments are known only while the test runs."""
+    """Returns whether a module can call `depends` of pytest-dependency, whose arguments are known only at run time."""
     plugin = sys.modules.get("pytest_dependency")
     values = getattr(module, "__dict__", {}).values() if plugin and module is not plugin else ()
     return any(value is plugin or value is plugin.depends for value in values)
@@ -108,9 +113,11 @@ def listed_items(config: pytest.Config, items: list[pytest.Item], xdist: str | N
     if any(len(own) > 1 or mode == "loadfile" or group_of(item) in whole for item, own in groups.items() if own):
         # Such a test connects its group with other tests.
         related |= {group_of(item) for item, own in groups.items() if own}
-    tests, positions = {}, Counter()
+    tests = {}
+    positions = Counter()
     for item, own in marks.items():
-        test, file = test_of(id_of(item)), group_of(item)
+        test = test_of(id_of(item))
+        file = group_of(item)
         if SPLIT == "file":
             tests[test] = listed_collector(test)
         else:

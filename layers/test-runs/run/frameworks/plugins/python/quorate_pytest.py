@@ -45,6 +45,7 @@ if STEP == "list" and not pytest.__version__.startswith(TESTED_VERSIONS):
 
 
 def override(options: Namespace) -> None:
+    """Changes the user's options of pytest and its plugins to what this step needs."""
     values: dict[str, Any] = dict(numprocesses=0, dist="no", distload=False, tx=[], looponfail=False, usepdb=False)
     if not (IS_LAST_STEP and IS_FOLLOWED):
         values.update(no_cov_on_fail=False, cov_report={"term": None} if IS_LAST_STEP else {"lcov": LCOV})
@@ -94,7 +95,7 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
     for plugin in [Conclusion()] if IS_LAST_STEP else [CoveragePart(), Remarks(), selector]:
         register(plugin)
     outcome = yield
-    # What plugins think of a session that has run nothing is no verdict.
+    # If the session has only listed, the exit code that plugins give it for running nothing must not count.
     if selector.has_only_listed and outcome.excinfo is None:
         outcome.force_result(pytest.ExitCode.OK)
     elif selector.failures and (outcome.excinfo or outcome.get_result()):
@@ -105,7 +106,8 @@ class Worker:
     """Gives this process the identity of a worker of xdist, while it keeps the duties of a whole run."""
 
     def __init__(self, config: pytest.Config, mode: str | None) -> None:
-        self.config, self.mode = config, mode
+        self.config = config
+        self.mode = mode
         if config.option.basetemp or "xdist" in sys.modules:
             # Workers of xdist share files in the parent of their temporary folder, which must not outlive the run.
             parent = tempfile.mkdtemp(prefix="pytest-")

@@ -23,7 +23,7 @@ class Remarks:
 
 
 def shows_output(config: pytest.Config, reporter: Any) -> bool:
-    """Whether the user has asked for the output of passed tests, as with -s, -rP or log_cli."""
+    """Returns whether the user has asked for the output of passed tests, as with -s, -rP or log_cli."""
     has_logging = config.pluginmanager.has_plugin("logging")
     shows_logs = has_logging and (config.getoption("log_cli_level") or config.getini("log_cli"))
     return bool(config.getoption("capture", "no") in ("no", "tee-sys") or reporter.hasopt("P") or shows_logs)
@@ -36,8 +36,9 @@ def warnings_of(reporter: Any) -> Iterator[Fields]:
 
 
 def durations_of(config: pytest.Config, reporter: Any) -> Iterator[Fields]:
-    """The slowest phases of the run are among the slowest ones of its batches."""
-    count, shortest = config.option.durations, config.option.durations_min
+    """Yields the slowest phases of this batch. Those of the whole run are among those of its batches."""
+    count = config.option.durations
+    shortest = config.option.durations_min
     if count is None:
         return
     if shortest is None:

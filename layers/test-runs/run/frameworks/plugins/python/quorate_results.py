@@ -14,7 +14,7 @@ from quorate_step import PROJECT, REQUEST, Fields, emit, now
 
 
 def is_placeholder(test: Any) -> bool:
-    """The loader creates such a test for a module that fails or skips itself while it is imported."""
+    """Returns whether the loader has created the test for a module that failed or skipped itself on import."""
     return type(test).__module__ == "unittest.loader"
 
 
@@ -34,13 +34,13 @@ def names_of(test: Any) -> dict[str, str]:
     return dict(suite=suite, name=name)
 
 
-def place_of(test: Any) -> Fields:
+def location_of(test: Any) -> Fields:
     doctest = getattr(test, "_dt_test", None)
     path = getattr(sys.modules.get(module_of(test)), "__file__", None) if doctest is None else doctest.filename
-    place: Fields = dict(file=os.path.relpath(path, PROJECT)) if path else {}
+    location: Fields = dict(file=os.path.relpath(path, PROJECT)) if path else {}
     if doctest is None:
-        place.update(selector=[module_of(test) if is_placeholder(test) else name_of(test)])
-    return place
+        location.update(selector=[module_of(test) if is_placeholder(test) else name_of(test)])
+    return location
 
 
 def call_both(own: Callable[..., None], theirs: Callable[..., None], *args: Any, **named: Any) -> None:
@@ -58,11 +58,14 @@ class Observer(unittest.TestResult):
         self.since = now()
 
     def __getstate__(self) -> None:
-        """Django's --parallel pickles failed subtests, which refer to this object and so to the standard streams."""
+        """Leaves the state out of pickles.
+
+        Django's --parallel pickles failed subtests, which refer to this object and so to the standard streams.
+        """
 
     @contextmanager
     def watching(self, result: unittest.TestResult) -> Iterator[None]:
-        """Receives the calls of the runner's own result too."""
+        """Passes each call of the runner's own result on to this observer too, for the duration of the block."""
         self.result = result
         names = [name for name in vars(Observer) if name.startswith(("add", "start", "stop"))]
         methods = {name: getattr(result, name) for name in names if hasattr(result, name)}
@@ -73,15 +76,16 @@ class Observer(unittest.TestResult):
             vars(result).update(methods)
 
     def case_of(self, test: Any, outcome: Fields) -> Fields:
-        ms, self.since = 1000 * (now() - self.since), now()
-        case = dict(names_of(test), **place_of(test), **outcome, ms=ms)
+        ms = 1000 * (now() - self.since)
+        self.since = now()
+        case = dict(names_of(test), **location_of(test), **outcome, ms=ms)
         return dict(case, outside=True) if is_placeholder(test) and "output" in case else case
 
     def report(self, test: Any, outcome: Fields) -> None:
         emit("end", test=REQUEST["observed"], ms=0, cases=[self.case_of(test, outcome)])
 
     def report_fixture(self, name: str, outcome: Fields) -> None:
-        """`name` is like `setUpClass (module.Class)`."""
+        """Reports a fixture as a case. Its `name` has a form such as `setUpClass (module.Class)`."""
         case = dict(outcome, suite="", name=name, ms=0, **({"outside": True} if "output" in outcome else {}))
         emit("end", test=REQUEST["observed"], ms=0, cases=[case])
 
@@ -113,7 +117,8 @@ class Observer(unittest.TestResult):
 
     def startTest(self, test: Any) -> None:
         if self.current is None:
-            self.current, self.outcome = test, dict(status="passed")
+            self.current = test
+            self.outcome = dict(status="passed")
 
     def stopTest(self, test: Any) -> None:
         if test is self.current and sys.exc_info()[0] is not KeyboardInterrupt:

@@ -13,7 +13,7 @@ RUN = 200
 
 
 def own_arguments() -> list[str]:
-    """The arguments of the interpreter. Before Python 3.10, only Linux shows them."""
+    """Returns the arguments of the interpreter. Before Python 3.10, only Linux shows them."""
     if hasattr(sys, "orig_argv"):
         return sys.orig_argv[1:]
     try:
@@ -24,7 +24,7 @@ def own_arguments() -> list[str]:
 
 
 def from_main(arguments: list[str]) -> list[str]:
-    """The name of the script or module that Python runs, followed by its arguments."""
+    """Returns the name of the script or module that Python runs, followed by its arguments."""
     rest = list(arguments)
     while rest and rest[0].startswith("-"):
         option = rest.pop(0)
@@ -49,7 +49,7 @@ def ask() -> None:
     code = os.spawnv(os.P_WAIT, "/bin/sh", ["sh", script, "python", sys.executable, *own_arguments()])
     if code != RUN:
         os._exit(1 if code < 0 else code)
-    # What the tests start is a part of them.
+    # A framework that the tests start is a part of them, so the hooks are removed.
     shims = os.path.join(os.environ.pop("QUORATE_TEST_STARTS"), "bin")
     if "PATH" in os.environ:
         os.environ["PATH"] = os.environ["PATH"].replace(shims + ":", "")

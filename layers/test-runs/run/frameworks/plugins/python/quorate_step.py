@@ -1,4 +1,4 @@
-"""What the plugins share: the request, the selection, the claims and the events of plugin-events.ts."""
+"""The code that the plugins share: the request, the selection, the claims and the events of plugin-events.ts."""
 
 from __future__ import annotations
 
@@ -12,13 +12,15 @@ from typing import Any, Dict
 
 Fields = Dict[str, Any]
 
-IN, OUT = os.environ["QUORATE_TEST_IN"], os.environ["QUORATE_TEST_OUT"]
+IN = os.environ["QUORATE_TEST_IN"]
+OUT = os.environ["QUORATE_TEST_OUT"]
 PROJECT = os.path.join(os.getcwd(), "")
 EVENTS = open(os.path.join(OUT, "events.jsonl"), "ab", buffering=0)
 atexit.register(EVENTS.close)
 with open(os.path.join(IN, "request.json"), "rb") as source:
     REQUEST = json.load(source)
-STEP, SPLIT = REQUEST["step"], REQUEST.get("split")
+STEP = REQUEST["step"]
+SPLIT = REQUEST.get("split")
 # Filters and quarantines refer to single tests, so they do not work for a command that runs whole.
 NEEDS_LIST = REQUEST.get("needsList") or SPLIT
 # The listing has found that all tests need one process, so they are one unit.
@@ -55,7 +57,7 @@ def note(text: str) -> None:
 
 
 def hide_plugins() -> dict[str, str]:
-    """A framework that a test or xdist starts must not load our plugins. Returns the previous variables."""
+    """Keeps our plugins out of any framework that a test or xdist starts. Returns the previous variables."""
     names = ("QUORATE_TEST_PYTHON", "PYTHONPATH", "PYTEST_PLUGINS")
     previous = {name: os.environ.pop(name) for name in names if name in os.environ}
     for name, separator, own in (("PYTHONPATH", os.pathsep, IN), ("PYTEST_PLUGINS", ",", "quorate_pytest")):
@@ -76,7 +78,8 @@ def create(name: str) -> bool:
 
 def select(found: list[Fields]) -> Selection | None:
     """Returns which of these tests to run, if any. A process that lists them waits here for the answer."""
-    request, answer = REQUEST, os.path.join(IN, "selection")
+    request = REQUEST
+    answer = os.path.join(IN, "selection")
     if STEP == "list":
         emit("list", tests=found)
         if not found or not exists(answer):
@@ -110,12 +113,16 @@ class Selection:
         selected.update({test: unit for test, unit in self.listed.items() if unit in stable})
         emit("selected", tests=[dict(id=test, unit=unit) for test, unit in selected.items()])
         self.claimed = 0
-        # How many calls of `add` each test still needs: it may be a file, or occur twice.
+        # The number of calls of `add` that each test still needs. It can exceed 1, because a test may be a file, or
+        # occur twice.
         self.remaining: Counter[str] = Counter()
         self.results: dict[str, Fields] = defaultdict(lambda: dict(ms=0, cases=[]))
 
     def claim(self, unit: int) -> bool:
-        """Claims the units up to this one. A forked test or an earlier run of the framework may have done so."""
+        """Claims the units up to this one, and returns False if another worker has taken one of them.
+
+        A forked test or an earlier run of the framework in this step may have claimed them already.
+        """
         while self.claimed <= unit:
             own = "own-%d" % self.claimed
             if create("claim-%d" % self.claimed):

@@ -28,7 +28,8 @@ from quorate_step import (
 )
 
 SET_UP = re.compile(r"setUp(?:Class|Module) \((.*)\)")
-parse_arguments, run_suite = unittest.TestProgram.parseArgs, unittest.TestSuite.run
+parse_arguments = unittest.TestProgram.parseArgs
+run_suite = unittest.TestSuite.run
 
 
 def leaves_of(test: Any) -> Iterator[Any]:
@@ -59,7 +60,10 @@ def id_of(test: Any) -> str:
 
 
 def select_from(suite: Any) -> Selection | None:
-    """Ends the process if it has no batch. None: there are no tests, and the framework decides whether that fails."""
+    """Returns the selection of this process, or ends the process if it has no batch.
+
+    Returns None if there are no tests, so that the framework decides whether that fails.
+    """
     tests = {}
     for test in leaves_of(suite):
         module = module_of(test)
@@ -86,12 +90,16 @@ class BatchObserver(Observer):
         self.set_ups: dict[str, Fields] = {}
 
     def begin_part(self, tests: list[Any]) -> None:
-        self.ids, self.reported = {id(test): id_of(test) for test in tests}, set()
+        self.ids = {id(test): id_of(test) for test in tests}
+        self.reported = set()
         self.selection.remaining.update(map(id_of, tests))
         emit("start", test=id_of(tests[0]))
 
     def end_part(self, tests: list[Any]) -> None:
-        """Each test fails if its set-up has, so that retries and quarantines apply to it. A skip counts only once."""
+        """Gives a result to the tests of a part that have not run.
+
+        Each test fails if its set-up has, so that retries and quarantines apply to it. A skip counts only once.
+        """
         for test in [test for test in tests if id(test) not in self.reported]:
             names = (unittest.util.strclass(type(test)), type(test).__module__)
             name = next((name for name in names if name in self.set_ups), None)
@@ -107,7 +115,8 @@ class BatchObserver(Observer):
 
     def report(self, test: Any, outcome: Fields) -> None:
         # A test or a suite may run others in its place, as those of testscenarios do.
-        case, key = self.case_of(test, outcome), self.ids.get(id(test)) or next(iter(self.ids.values()))
+        case = self.case_of(test, outcome)
+        key = self.ids.get(id(test)) or next(iter(self.ids.values()))
         self.selection.remaining[key] += id(test) not in self.ids
         self.reported.add(id(test))
         self.selection.add(key, [case], case["ms"])
@@ -127,7 +136,9 @@ class Batch(unittest.TestSuite):
 
     def __init__(self, parts: dict[int, Any], selection: Selection) -> None:
         super().__init__()
-        self.parts, self.selection, self.observer = parts, selection, BatchObserver(selection)
+        self.parts = parts
+        self.selection = selection
+        self.observer = BatchObserver(selection)
 
     def __iter__(self) -> Iterator[Any]:
         for number in filter(self.selection.claim, sorted(self.parts)):

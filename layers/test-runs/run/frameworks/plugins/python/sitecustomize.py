@@ -21,7 +21,7 @@ FRAMEWORKS = {
 
 def note_new_environment():  # type: () -> None
     """Leaves a mark for new-environment.ts. A launcher whose environment is empty starts the framework outside of it."""
-    # These tools are meant to create their environments, and do so for the user too.
+    # tox and nox are meant to create their environments, and do so for the user too.
     if "TOX_ENV_NAME" in os.environ or "NOX_CURRENT_SESSION" in os.environ:
         return
     step_began = os.path.getmtime(os.path.join(FOLDER, "sitecustomize.py"))
