@@ -14,18 +14,24 @@ import { type Content, element, type Markup, startTag, XML_DECLARATION } from '.
 import { safeAttachments } from '../results/report-files.ts';
 import type { RunReport } from '../results/run-report.ts';
 
-/** Each case is one string in memory, and with `--count` it can have thousands of failures. */
+/**
+ * The most reruns that are written for a case. Each case is one string in memory, and with `--count` it can have
+ * thousands of failures.
+ */
 const RERUNS_MAX = 100;
 const ATTACHMENT = '[[ATTACHMENT|';
 
-/** @param folder the folder of the results, as the reader of the file can find it */
+/**
+ * Yields the report as JUnit XML, piece by piece.
+ * @param folder the folder of the results, as the reader of the file can find it
+ */
 export function* junitXml(report: RunReport, folder: string): Generator<string, void> {
   const { suite: name, cases, totalMs } = report;
   const totals = { tests: cases.length, failures: countVerdicts(cases).failed, errors: 0, time: secondsOf(totalMs) };
   yield `${XML_DECLARATION}${startTag('testsuites', { name, ...totals }).source}\n`;
   for (const [title, own] of Map.groupBy(cases, ({ suite, pool }) => withPool(suite || name, pool))) {
     yield `  ${suiteTag(title, own, report).source}\n`;
-    for (const one of own) yield `    ${caseElement(one, folder).source}\n`;
+    for (const testCase of own) yield `    ${caseElement(testCase, folder).source}\n`;
     yield '  </testsuite>\n';
   }
   yield '</testsuites>\n';
@@ -40,27 +46,33 @@ function suiteTag(name: string, cases: readonly CaseReport[], { startedAt }: Run
     failures: failed,
     errors: 0,
     skipped: skipped + quarantined + notRun,
-    time: secondsOf(cases.reduce((sum, one) => sum + caseDurationMs(one), 0)),
+    time: secondsOf(cases.reduce((sum, testCase) => sum + caseDurationMs(testCase), 0)),
     timestamp: startedAt,
-    file: cases.every((one) => one.file === file) ? file : undefined,
+    file: cases.every((testCase) => testCase.file === file) ? file : undefined,
   });
 }
 
-/** The pool is part of the name, because readers merge cases whose class and name are equal. */
-function caseElement(one: CaseReport, folder: string): Markup {
-  const { suite, name, pool, file } = one;
-  const attributes = { classname: suite, name: withPool(name, pool), file, time: secondsOf(caseDurationMs(one)) };
-  // Jenkins would publish any file that the output of a test names in this way.
+/**
+ * Returns the element of a case. The pool is part of its name, because readers merge cases whose class and name are
+ * equal.
+ */
+function caseElement(testCase: CaseReport, folder: string): Markup {
+  const { suite, name, pool, file } = testCase;
+  const attributes = { classname: suite, name: withPool(name, pool), file, time: secondsOf(caseDurationMs(testCase)) };
+  // The marker is defused, because Jenkins would publish any file that the output of a test names with it.
   const output =
-    one.verdict === 'quarantined' &&
-    plainAttemptText(decidingAttempt(one)).details.replaceAll(ATTACHMENT, '[[ ATTACHMENT|');
-  const printed = [output, ...attachmentLines(one, folder)].filter(Boolean).join('\n');
-  return element('testcase', attributes, outcomeOf(one), printed !== '' && element('system-out', {}, printed));
+    testCase.verdict === 'quarantined' &&
+    plainAttemptText(decidingAttempt(testCase)).details.replaceAll(ATTACHMENT, '[[ ATTACHMENT|');
+  const printed = [output, ...attachmentLines(testCase, folder)].filter(Boolean).join('\n');
+  return element('testcase', attributes, outcomeOf(testCase), printed !== '' && element('system-out', {}, printed));
 }
 
-/** GitLab shows only the first, as a screenshot. The format has no way to escape its delimiters. */
-function attachmentLines(one: CaseReport, folder: string): readonly string[] {
-  const attempts = new Set([...failedAttempts(one), ...ownAttempts(one)].slice(0, RERUNS_MAX));
+/**
+ * Returns a line for each attachment, with images first, because GitLab shows only the first one, as a screenshot. A
+ * path that contains a delimiter is left out, since the format has no way to escape it.
+ */
+function attachmentLines(testCase: CaseReport, folder: string): readonly string[] {
+  const attempts = new Set([...failedAttempts(testCase), ...ownAttempts(testCase)].slice(0, RERUNS_MAX));
   const all = [...attempts].flatMap(safeAttachments);
   const images = all.filter((attachment) => inertMediaType(attachment)?.startsWith('image/'));
   const differences = images.filter(({ name }) => /\bdiff\b/.test(name));
@@ -68,17 +80,17 @@ function attachmentLines(one: CaseReport, folder: string): readonly string[] {
   return [...paths].filter((path) => !/[|\p{Cc}\u2028\u2029]|\]\]/u.test(path)).map((path) => `${ATTACHMENT}${path}]]`);
 }
 
-function outcomeOf(one: CaseReport): Content {
-  const { message, details } = plainAttemptText(decidingAttempt(one));
-  switch (one.verdict) {
+function outcomeOf(testCase: CaseReport): Content {
+  const { message, details } = plainAttemptText(decidingAttempt(testCase));
+  switch (testCase.verdict) {
     case 'passed':
       return [];
     case 'flaky':
-      return reruns('flakyFailure', failedAttempts(one));
+      return reruns('flakyFailure', failedAttempts(testCase));
     case 'failed':
       return [
         element('failure', { message, type: 'failure' }, details),
-        reruns('rerunFailure', failedAttempts(one).slice(1)),
+        reruns('rerunFailure', failedAttempts(testCase).slice(1)),
       ];
     case 'quarantined':
       return element('skipped', { message: `quarantined: ${message || 'failed'}` });

@@ -20,7 +20,7 @@ const NOT_RUN: Attempt = { status: 'skipped', ms: 0, message: NOT_RUN_MESSAGE, b
 
 /**
  * Creates a folder with one file for each attempt. Allure treats those with the same `historyId` as retries.
- * @param folder that of the results
+ * @param folder the folder of the results
  */
 export function writeAllure(report: RunReport, folder: string): Promise<void> {
   return makeWhole(join(folder, REPORT_FILES.allure), async (part) => {
@@ -31,10 +31,10 @@ export function writeAllure(report: RunReport, folder: string): Promise<void> {
       return uuid;
     };
     const copiesOf = (owner: Parameters<typeof safeAttachments>[0]): readonly object[] =>
-      safeAttachments(owner).flatMap((one) => copyAttachment(one, folder, part));
+      safeAttachments(owner).flatMap((attachment) => copyAttachment(attachment, folder, part));
     const children = report.batches.map((): string[] => []);
-    for (const [one, attempt, start] of placedAttempts(report)) {
-      const uuid = write('result', { ...resultOf(report, one, attempt, start), attachments: copiesOf(attempt) });
+    for (const [testCase, attempt, start] of placedAttempts(report)) {
+      const uuid = write('result', { ...resultOf(report, testCase, attempt, start), attachments: copiesOf(attempt) });
       children[attempt.batch]?.push(uuid);
     }
     // Allure shows the files of a container as the teardown of each of its tests.
@@ -45,46 +45,52 @@ export function writeAllure(report: RunReport, folder: string): Promise<void> {
   });
 }
 
-/** Allure reads only its own folder. A file that is missing is left out. */
-function copyAttachment(one: Attachment, from: string, to: string): readonly object[] {
-  const source = `${randomUUID()}-attachment${/^\.\w{1,10}$/.exec(extname(one.path))?.[0] ?? ''}`;
-  if (!lstatSync(join(from, one.path), { throwIfNoEntry: false })?.isFile()) return [];
-  copyFileSync(join(from, one.path), join(to, source), constants.COPYFILE_FICLONE);
-  return [{ name: one.name, source, type: inertMediaType(one) ?? 'application/octet-stream' }];
+/**
+ * Copies an attachment into Allure's folder, which is the only one that Allure reads. A file that is missing is left
+ * out.
+ */
+function copyAttachment(attachment: Attachment, from: string, to: string): readonly object[] {
+  const source = `${randomUUID()}-attachment${/^\.\w{1,10}$/.exec(extname(attachment.path))?.[0] ?? ''}`;
+  if (!lstatSync(join(from, attachment.path), { throwIfNoEntry: false })?.isFile()) return [];
+  copyFileSync(join(from, attachment.path), join(to, source), constants.COPYFILE_FICLONE);
+  return [{ name: attachment.name, source, type: inertMediaType(attachment) ?? 'application/octet-stream' }];
 }
 
-/** Only batches have a known start, so the attempts of each are placed one after another. */
+/**
+ * Yields each attempt with a start time. Only batches have a known start, so the attempts of each batch are placed one
+ * after another.
+ */
 function* placedAttempts(report: RunReport): Generator<readonly [CaseReport, Attempt, start: number], void> {
   const began = Date.parse(report.startedAt);
   const nextStartMs = new Map(report.batches.map(({ startMs }, batch) => [batch, startMs]));
-  const place = ({ batch, ms }: Attempt): number => {
+  const assignStart = ({ batch, ms }: Attempt): number => {
     const startMs = nextStartMs.get(batch) ?? report.totalMs;
     nextStartMs.set(batch, startMs + ms);
     return began + Math.round(startMs);
   };
-  for (const one of report.cases) {
-    const deciding = decidingAttempt(one) ?? NOT_RUN;
+  for (const testCase of report.cases) {
+    const deciding = decidingAttempt(testCase) ?? NOT_RUN;
     let latest = 0;
-    for (const attempt of ownAttempts(one).filter((other) => other !== deciding)) {
-      const start = place(attempt);
+    for (const attempt of ownAttempts(testCase).filter((other) => other !== deciding)) {
+      const start = assignStart(attempt);
       latest = Math.max(latest, start);
-      yield [one, attempt, start];
+      yield [testCase, attempt, start];
     }
     // Allure shows the attempt that starts last as the result of the test.
-    yield [one, deciding, Math.max(place(deciding), latest + 1)];
+    yield [testCase, deciding, Math.max(assignStart(deciding), latest + 1)];
   }
 }
 
-function resultOf({ batches, framework }: RunReport, one: CaseReport, attempt: Attempt, start: number): object {
-  const { name, suite, pool, verdict } = one;
+function resultOf({ batches, framework }: RunReport, testCase: CaseReport, attempt: Attempt, start: number): object {
+  const { name, suite, pool, verdict } = testCase;
   const { message, details } = plainAttemptText(attempt);
   const batch = batches[attempt.batch];
-  const selector = quotedSelector(one);
+  const selector = quotedSelector(testCase);
   const muted = verdict === 'quarantined';
   return {
-    historyId: hash('sha256', caseTitle(one)),
-    testCaseId: hash('sha256', qualifiedName(one)),
-    fullName: qualifiedName(one),
+    historyId: hash('sha256', caseTitle(testCase)),
+    testCaseId: hash('sha256', qualifiedName(testCase)),
+    fullName: qualifiedName(testCase),
     name,
     status: muted && attempt.status === 'failed' ? 'skipped' : attempt.status,
     statusDetails: {

@@ -12,16 +12,20 @@ import { writeAllure } from './write-allure.ts';
 /** The root element of a JUnit file is expected within this many bytes. */
 const PROLOG_BYTES = 4096;
 
+/** Where the reports of a run are written. */
 export interface ReportTargets {
   readonly folder: string;
   /** Where a copy of the JUnit file is written. */
   readonly junit: string | null;
   readonly allure: boolean;
-  /** The JUnit file names attachments relative to it, as GitLab requires. Absent: by their absolute paths. */
+  /**
+   * The folder relative to which the JUnit file names attachments, as GitLab requires. If it is absent, the paths are
+   * absolute.
+   */
   readonly checkout?: string | undefined;
 }
 
-/** Described in docs/guides/tests.md. */
+/** The content of the JSON report, which docs/guides/tests.md describes. */
 export interface JsonReport extends Omit<RunReport, 'tests'> {
   readonly cases: readonly MarkedCase[];
   readonly counts: Readonly<Record<Verdict | 'total', number>>;
@@ -41,6 +45,7 @@ export async function clearReports({ folder, junit }: ReportTargets): Promise<vo
 
 async function clearJunit(path: string): Promise<void> {
   await mkdir(dirname(path), { recursive: true });
+  // If the file cannot be found, only its folder has to be writable.
   const found = await stat(path).catch(() => null);
   if (found === null) return access(dirname(path), constants.W_OK);
   if (found.isDirectory()) throw new Error('it is a folder');
@@ -55,7 +60,10 @@ async function isJunit(path: string): Promise<boolean> {
   return /^\s*(?:<[?!][^>]*>\s*)*<testsuite/.test(buffer.toString());
 }
 
-/** Expects that `clearReports` was called. @returns the path of the page */
+/**
+ * Writes all reports of a run. `clearReports` must have been called before.
+ * @returns the path of the page
+ */
 export async function writeReports(report: RunReport, targets: ReportTargets): Promise<string> {
   const { folder, junit, allure, checkout } = targets;
   const inJunit = checkout ? relative(checkout, folder) : resolve(folder);
@@ -68,7 +76,7 @@ export async function writeReports(report: RunReport, targets: ReportTargets): P
   return page;
 }
 
-/** The run may have removed the folder, as `mvn clean` does. */
+/** Writes a file, and first creates its folder, which the run may have removed, as `mvn clean` does. */
 async function write(path: string, pieces: Iterable<string>): Promise<void> {
   await mkdir(dirname(path), { recursive: true });
   await writePieces(path, pieces);
@@ -83,7 +91,7 @@ export function jsonOf({ tests: _tests, cases, batches, ...run }: RunReport): Js
   };
 }
 
-/** Each case and batch has a line of its own. */
+/** Yields the JSON of a report, in which each case and batch has a line of its own. */
 function* jsonPieces({ cases, batches, ...summary }: JsonReport): Generator<string, void> {
   yield JSON.stringify(summary).slice(0, -1);
   for (const [name, items] of Object.entries({ cases, batches })) {

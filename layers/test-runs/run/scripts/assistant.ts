@@ -9,27 +9,30 @@ import { type Slot, withMethods, WorkerLost } from '../workers/workspace.ts';
 import { HeldScript } from './held-script.ts';
 
 export interface AssistantDependencies {
-  /** Those of the script as a whole command. */
+  /** The steps of the script as a whole command. */
   readonly steps: Pick<Steps, 'setUp'>;
   readonly step: () => Step;
   readonly signal: AbortSignal;
   readonly onChange: () => void;
-  /** For errors that are not the loss of this worker. */
+  /** Receives the errors other than the loss of this worker. */
   readonly onError: (error: unknown) => void;
 }
 
 /**
  * A worker that runs the script only to reach the starts of the first worker, so that it has the same files, variables
- * and services there. It is stopped at the last of them. Its output and its exit code do not count.
+ * and services there. It is stopped at the last of those starts. Its output and its exit code do not count.
  */
 export class Assistant {
-  /** Null unless the script is running. */
+  /** The running script, or null if it is not running. */
   script: HeldScript | null = null;
   readonly #slot: Slot<CopyWorkspace>;
   readonly #dependencies: AssistantDependencies;
   readonly #called = Promise.withResolvers<void>();
   #isCalled = false;
-  /** Null: it has no worker, and has not asked for one. */
+  /**
+   * The task that gets a worker and runs the script. It is null if the assistant has no worker and has not asked for
+   * one.
+   */
   #life: Promise<void> | null = null;
   #dismissed = new AbortController();
   #loss: WorkerLost | null = null;
@@ -43,12 +46,12 @@ export class Assistant {
     return this.#isCalled;
   }
 
-  /** Whether it is running the script's own steps, which may change what other workers share. */
+  /** Whether the assistant is running the script's own steps, which may change what other workers share. */
   get isAdvancing(): boolean {
     return this.script?.held.size === 0;
   }
 
-  /** Gets a machine and a copy of the project, unless it has them. */
+  /** Gets a machine and a copy of the project, unless the assistant has them. */
   prepare(): void {
     this.#life ??= this.#live();
   }
@@ -60,14 +63,17 @@ export class Assistant {
     this.prepare();
   }
 
-  /** Gives up its machine, or its place in the queue. The next `prepare` or `call` asks for a new one. */
+  /** Gives up the assistant's machine, or its place in the queue. The next `prepare` or `call` asks for a new one. */
   dismiss(reason: WorkerLost): void {
     this.script?.fail(reason);
     this.#dismissed.abort(reason);
     this.#dismissed = new AbortController();
   }
 
-  /** @throws WorkerLost once for each worker that can be replaced, and always if none can */
+  /**
+   * Reports the loss of the assistant's worker.
+   * @throws WorkerLost once for each worker that can be replaced, and always if none can
+   */
   throwIfLost(): void {
     const loss = this.#loss;
     if (loss === null) return;

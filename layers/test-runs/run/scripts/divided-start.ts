@@ -19,10 +19,13 @@ import { type Label, labelled, withBothLabels } from './labels.ts';
 import type { FileState } from './partial-files.ts';
 import { mayRunBesideOthers, type Start } from './start.ts';
 
-/** A later step may report on these files, although they are of no use to a reader. */
+/** The raw data of coverage tools. A later step may report on these files, although they are of no use to a reader. */
 const RAW_COVERAGE = /(?:^|\/)(?:\.coverage|\.nyc_output\/)|\.(?:gcda|profraw)$/;
 
-/** The framework itself must say whether having no tests is a failure. */
+/**
+ * The error for a start without tests. The framework then runs by itself, because it must say whether having no tests
+ * is a failure.
+ */
 export class NoTests extends NotDivided {
   constructor() {
     super('it has no tests');
@@ -30,7 +33,7 @@ export class NoTests extends NotDivided {
 }
 
 export interface DividedStartOptions {
-  /** As the first worker has reported it. */
+  /** The start as the first worker has reported it. */
   readonly start: Start;
   readonly framework: Framework;
   readonly label: Label;
@@ -40,7 +43,7 @@ export interface DividedStartOptions {
 
 /** A file that tests have changed. */
 interface Change {
-  /** The script whose worker has all of it. Null: none has. */
+  /** The script whose worker has the complete file, or null if no worker has. */
   readonly owner: HeldScript | null;
   readonly state: FileState;
 }
@@ -52,15 +55,15 @@ export class DividedStart {
   readonly label: Label;
   /** The folder of the project in which changed files are attributed to these tests. */
   readonly scope: string;
-  /** Null until the tests are listed. */
+  /** The scheduler of the tests, which is null until they are listed. */
   scheduler: Scheduler | null = null;
   /** How many workers can have a share of the tests. */
   units = 1;
   hasFailure = false;
-  /** No worker except the first may run these tests. */
+  /** Whether no worker except the first may run these tests. */
   needsFirstWorker: boolean;
   readonly #options: DividedStartOptions;
-  /** By the paths in the project. */
+  /** The files that the tests have changed, by their paths in the project. */
   readonly #changes = new Map<string, Change>();
 
   constructor(options: DividedStartOptions) {
@@ -73,8 +76,10 @@ export class DividedStart {
   }
 
   /**
+   * Lists and runs the tests.
    * @param context its `onScheduled` is called when `scheduler` and `units` are known
-   * @throws NotDivided if the framework must run its tests itself; the reason of the signal
+   * @throws NotDivided if the framework must run its tests itself
+   * @throws the reason of the signal, if that aborts
    */
   async run(context: DispatchContext, site: Site, signal: AbortSignal): Promise<Scheduler> {
     const { settings, quarantine, coverage } = context;
@@ -107,7 +112,7 @@ export class DividedStart {
     }
   }
 
-  /** Notes the files that steps change in the workspace of a script. */
+  /** Wraps the workspace of a script, so that the files that its steps change are recorded. */
   follow(workspace: Workspace, script: HeldScript): Workspace {
     return withMethods(workspace, {
       run: async (step, folder, control) => {
@@ -128,7 +133,7 @@ export class DividedStart {
     });
   }
 
-  /** The files that this script would find in another state if the framework had run by itself. */
+  /** Returns the files that this script would find in another state if the framework had run by itself. */
   filesPartialFor(script: HeldScript): ReadonlyMap<string, FileState> {
     const partial = this.#changes
       .entries()
@@ -137,8 +142,8 @@ export class DividedStart {
   }
 
   /**
-   * Each worker has only some of the files that the tests of an earlier start have written.
-   * @returns one of those that a failure of these tests names, and that they may therefore have missed
+   * Returns a file that the tests of an earlier start have written and that a failure of these tests names. These tests
+   * may have missed that file, because each worker has only some of the earlier start's files.
    */
   findMissedFile(earlier: DividedStart): string | undefined {
     const failed = this.scheduler?.report().cases.filter(({ verdict }) => verdict === 'failed') ?? [];
@@ -151,7 +156,10 @@ export class DividedStart {
   }
 }
 
-/** @param earlier what the earlier steps have left, on any worker */
+/**
+ * Returns the state of a file after a step has changed it.
+ * @param earlier what the earlier steps have left, on any worker
+ */
 function stateOf(path: string, { listing }: StepFiles, earlier: FileState = 'deleted'): FileState {
   const size = listing.get(path)?.size;
   if (size === undefined || earlier === 'filled') return earlier;

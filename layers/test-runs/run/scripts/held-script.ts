@@ -13,7 +13,7 @@ export class HeldScript {
   readonly #copy: CopyWorkspace;
   readonly #onStart: (start: Start) => void;
   readonly #starts = `starts/${randomUUID()}`;
-  /** By their keys. */
+  /** The starts that wait for an answer, by their keys. */
   readonly #held = new Map<string, Start>();
   readonly #failed = new AbortController();
   readonly #beganMs = performance.now();
@@ -33,7 +33,11 @@ export class HeldScript {
     return performance.now() - this.#beganMs;
   }
 
-  /** Call it once. @throws WorkerLost; what `fail` has got */
+  /**
+   * Runs the script with the hooks. It may be called only once.
+   * @throws WorkerLost if the worker is lost
+   * @throws the error that was passed to `fail`
+   */
   async run(step: Step, folder: string, control: StepControl): Promise<FinishedStep> {
     this.#pauseLimits = control.pauseLimits;
     const requests = await this.#copy.startScript(Readable.from([printingRequests(this.#starts)]));
@@ -72,7 +76,7 @@ export class HeldScript {
     this.#failed.abort(error);
   }
 
-  /** Does nothing if the start is no longer held. */
+  /** Lets a held process continue or end. It does nothing if the start is no longer held. */
   answer({ key, id }: Start, answer: Answer): void {
     if (!this.#held.delete(key)) return;
     if (this.#held.size === 0) this.#pauseLimits?.(false);
@@ -80,21 +84,21 @@ export class HeldScript {
   }
 
   /**
-   * Returns a workspace whose steps run as the held process would: in its folder, with its variables and its interpreter.
-   * If it is lost, the files of the script are in an unknown state, so the script fails too.
+   * Returns a workspace whose steps run as the held process would: in its folder, with its variables and its
+   * interpreter. If that workspace is lost, the files of the script are in an unknown state, so the script fails too.
    * @param scope the folder in which the workspace follows and restores files
    */
   async enter(start: Start, scope: string, signal: AbortSignal): Promise<Workspace> {
-    const failToo = (error: unknown): never => {
+    const failScriptIfLost = (error: unknown): never => {
       if (error instanceof WorkerLost) this.fail(error);
       throw error;
     };
-    await this.partialFiles.pause(scope).catch(failToo);
-    const place = { folder: start.folder ?? '.', scope };
-    const branch = await this.#copy.branch(place, signal).catch(failToo);
+    await this.partialFiles.pause(scope).catch(failScriptIfLost);
+    const location = { folder: start.folder ?? '.', scope };
+    const branch = await this.#copy.branch(location, signal).catch(failScriptIfLost);
     const translate = ({ script, files = {}, ...step }: Step): Step => ({
       ...step,
-      script: `${enteringStart(this.#starts, start.id, place.folder)}\n${start.onWorker(script)}`,
+      script: `${enteringStart(this.#starts, start.id, location.folder)}\n${start.onWorker(script)}`,
       files: Object.fromEntries(Object.entries(files).map(([name, text]) => [name, start.onWorker(text)])),
     });
     const failed = this.#failed.signal;
@@ -103,11 +107,11 @@ export class HeldScript {
       async run(step, folder, control) {
         failed.throwIfAborted();
         const stop = AbortSignal.any([control.signal, failed]);
-        const ran = await branch.run(translate(step), folder, { ...control, signal: stop }).catch(failToo);
+        const ran = await branch.run(translate(step), folder, { ...control, signal: stop }).catch(failScriptIfLost);
         failed.throwIfAborted();
         return ran;
       },
-      reset: (stop) => branch.reset(stop).catch(failToo),
+      reset: (stop) => branch.reset(stop).catch(failScriptIfLost),
     });
   }
 }

@@ -19,7 +19,7 @@ const FILES = {
   'quorate_start.py': readFileSync(new URL('../frameworks/plugins/python/quorate_start.py', import.meta.url), 'utf8'),
 };
 
-/** shim.sh says what happens for each of these programs. */
+/** The programs that get a shim. shim.sh says what happens for each of them. */
 const SHIMS = [
   'go cargo mvn gradle rspec bundle',
   'node python python3 pytest coverage uv poetry',
@@ -32,13 +32,16 @@ const RUN = 200;
 /** What a held process does: it runs its tests itself, or ends with this exit code. */
 export type Answer = 'run' | 0 | 1;
 
-/** Both sides prepare the folder, because either may come first. */
+/**
+ * Returns a script that creates the folder of the requests. Both the step and its watcher run it, because either may
+ * come first.
+ */
 function preparing(starts: string): string {
   return `mkdir -p ${starts} && { mkfifo ${starts}/requests 2>/dev/null || [ -p ${starts}/requests ]; } || exit`;
 }
 
 /**
- * The shims are hard links, so that they keep their names if a script resolves their paths.
+ * Adds the hooks to a step. The shims are hard links, so that they keep their names if a script resolves their paths.
  * @param step the step of a whole command, with its observers
  */
 export function withHooks(step: Step, starts: string): Step {
@@ -55,21 +58,21 @@ ${step.script}`;
   return { ...step, script, files: { ...step.files, ...FILES } };
 }
 
-/** A script that prints each request, and never ends. */
+/** Returns a script that prints each request, and never ends. */
 export function printingRequests(starts: string): string {
   return `${preparing(starts)}
 exec 5<>${starts}/requests
 while read -r id <&5; do cat ${starts}/"$id"/request; done`;
 }
 
-/** A script that answers a request. It does not block if the process is gone. */
+/** Returns a script that answers a request. The script does not block if the process is gone. */
 export function answering(starts: string, id: string, answer: Answer): string {
   return `echo ${answer === 'run' ? RUN : answer} 1<>${starts}/${quote(id)}/answer`;
 }
 
 /**
- * The first lines of a step that runs in the folder of a start, with its variables and no others.
- * @param folder relative to the root of the project
+ * Returns the first lines of a step that runs in the folder of a start, with its variables and no others.
+ * @param folder the start's folder, relative to the root of the project
  */
 export function enteringStart(starts: string, id: string, folder: string): string {
   return String.raw`cd "$_work"/${PROJECT}/${quote(folder)} || exit

@@ -3,18 +3,27 @@ import type { CaseResult, Test } from '../../../../src/testing/test.ts';
 import type { VerdictRules } from '../../../../src/testing/verdicts.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
 
-/** What precedes the ids and suites of the tests of one start, so that those of a script's starts differ. */
+/**
+ * The prefix of the ids and suites of one start's tests, which distinguishes them from those of the script's other
+ * starts.
+ */
 export interface Label {
   readonly text: string;
   /** The label with the folder and the command, which a quarantine may use too. */
   readonly full: string;
 }
 
-/** Labels the starts of one script. The first in a folder needs only the folder, and none in that of the script. */
+/**
+ * Assigns labels to the starts of one script. The first start in a folder is labelled only with that folder, and the
+ * first in the script's own folder has an empty label.
+ */
 export class Labels {
   readonly #taken = new Set<string>();
 
-  /** @param folder relative to that of the script */
+  /**
+   * Returns the label for the next start.
+   * @param folder the start's folder, relative to that of the script
+   */
   next(folder: string, command: string): Label {
     const short = folder === '.' ? '' : `[${folder}] `;
     const name = folder === '.' ? command : `${folder}: ${command}`;
@@ -26,10 +35,13 @@ export class Labels {
   }
 }
 
-/** @param folder that of the start, relative to that of the script */
+/**
+ * Wraps a framework, so that its tests and cases have the label, and its files are relative to the script's folder.
+ * @param folder the start's folder, relative to that of the script
+ */
 export function labelled(framework: Framework, { text: label }: Label, folder: string): Framework {
   const { select } = framework;
-  /** By their ids with the label. */
+  // The listed tests are kept by their ids with the label.
   const listed = new Map<string, Test>();
   const unlabelled = (tests: readonly Test[]): readonly Test[] =>
     tests.flatMap(({ id, omits }) => {

@@ -3,16 +3,16 @@ import { quote } from '../../../../src/base/text.ts';
 import { PROJECT } from '../project/project-files.ts';
 import { forPaths, isInScope } from '../workers/listing.ts';
 
-/** Any later read gives a file a more recent time of access. */
+/** The old time of access that watched files get. Any later read gives a file a time after `beforeSeconds`. */
 const LONG_AGO = { date: '197101010000', beforeSeconds: 100_000_000 };
 
 /**
- * What tests have left of a file, on all workers together. `filled`: some part has contents. `deleted`: they have done
- * nothing else to it.
+ * What tests have left of a file, on all workers together. It is `filled` if some worker's part has contents, and
+ * `deleted` if the tests have only removed it.
  */
 export type FileState = 'deleted' | 'empty' | 'filled';
 
-/** Both functions print the paths of the placeholders that they write. */
+/** Defines the shell functions that write placeholders. Both print the paths of the files that they write. */
 const PLACEHOLDERS = String.raw`_create() {
   for _path; do [ -e "$_path" ] || [ -L "$_path" ] || { true >"$_path" && printf '%s\0' "$_path"; }; done
 }
@@ -39,7 +39,7 @@ export class PartialFiles {
 
   /**
    * @param run runs a script in the work folder
-   * @param links a folder there
+   * @param links the folder for the second links, relative to the work folder
    */
   constructor(run: (script: string) => Promise<Buffer>, links: string) {
     this.#run = run;
@@ -95,7 +95,7 @@ export class PartialFiles {
       if (Number(seconds) > LONG_AGO.beforeSeconds) this.#firstRead ??= posix.relative(this.#links, link);
   }
 
-  /** Stops watching. @returns a file that the script has read, or null */
+  /** Stops watching, and returns a file that the script has read, or null. */
   async findRead(): Promise<string | null> {
     await this.pause('.');
     return this.#firstRead;

@@ -14,21 +14,22 @@ export interface ScriptRequest {
   /** The folder of the script, relative to the root of the project. */
   readonly cwd: string;
   readonly site: Site<CopyWorkspace>;
-  /** Gets the workers, which may go on ending after the results are known. */
+  /** The stack that takes ownership of the workers, which may go on ending after the results are known. */
   readonly cleanup: AsyncDisposableStack;
-  /** Called once. The results grow from then on. */
+  /** Receives the results once, as soon as they exist. They grow from then on. */
   readonly onResults: (results: RunResults) => void;
 }
 
 export interface ScriptOutcome {
   readonly results: RunResults;
-  /** Those of the divided starts, or else the script itself. */
+  /** The frameworks of the divided starts, or that of the script itself if there are none. */
   readonly frameworks: readonly Framework[];
 }
 
 /**
  * Runs a command that is not a framework itself, such as `npm test` or `make check`, and divides the frameworks that it
- * starts. @throws as `dispatchTests` does
+ * starts.
+ * @throws the errors of `dispatchTests`
  */
 export async function runScript(
   context: DispatchContext,

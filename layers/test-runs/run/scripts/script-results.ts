@@ -8,10 +8,11 @@ import type { ScriptRun } from './script-run.ts';
 type Cases = Pick<Report, 'cases' | 'batches'>;
 type Run = Pick<ScriptRun, 'divided' | 'hasPassed' | 'hasNoTests'>;
 
+/** The tests of one divided start. */
 interface Part {
   readonly scheduler: Scheduler;
   readonly label: string;
-  /** The script has passed although these tests have failed, as with `|| true`. */
+  /** Whether the script has passed although these tests have failed, as with `|| true`. */
   readonly isIgnored: boolean;
 }
 
@@ -21,8 +22,8 @@ export class ScriptResults implements RunResults {
   readonly #runs: ReadonlyMap<string, Run>;
 
   /**
-   * @param script has the script as its only test
-   * @param runs by their pools
+   * @param script the scheduler whose only test is the script
+   * @param runs the runs of the script, by their pools
    */
   constructor(script: Scheduler, runs: ReadonlyMap<string, Run>) {
     this.#script = script;
@@ -88,7 +89,7 @@ export class ScriptResults implements RunResults {
     return { cases, batches };
   }
 
-  /** The script is no case of its own if its divided tests say everything, or if it fails only for the lack of tests. */
+  /** Removes the script's own case if its divided tests say everything, or if it fails only for the lack of tests. */
   #withoutRedundant({ cases, batches }: Cases): Cases {
     const isRedundant = ({ test, name, pool, verdict }: CaseReport): boolean => {
       if (name !== test) return false;
@@ -101,7 +102,7 @@ export class ScriptResults implements RunResults {
 }
 
 function asPartOfScript<Given extends Cases>({ label, isIgnored }: Part, report: Given): Given {
-  // An error outside of the tests has no suite that would show its start.
+  // An error outside of the tests has no suite that would show which start it belongs to, so it gets the label.
   const cases = report.cases.map((one) => (one.test === null ? { ...one, suite: label.trimEnd() } : one));
   const excused = (one: CaseReport): CaseReport => ({
     ...one,

@@ -21,29 +21,33 @@ export interface ScriptRunOptions {
   readonly script: Script;
   /** The folder of the script, relative to the root of the project. */
   readonly cwd: string;
-  /** Those of one pool. There is at least one. */
+  /** The slots of one pool. There is at least one. */
   readonly slots: readonly Required<Slot<CopyWorkspace>>[];
 }
 
 /** What the first worker has learned about a start. It holds for all attempts of the script. */
 interface Decision {
-  /** Null: the tests were stopped, because the script had ended. */
+  /** The answer for the held process, or null if the tests were stopped because the script had ended. */
   readonly answer: Answer | null;
   readonly divided?: DividedStart;
   /** Why the framework runs its tests itself. */
-  readonly obstacle?: NotDivided;
+  readonly notDivided?: NotDivided;
 }
 
-/** How an attempt of a script with divided starts has ended. `failedItself`: although its divided tests have passed. */
-type Ending = 'passed' | 'failedByTests' | 'failedItself' | 'stopped';
+/**
+ * How an attempt of a script with divided starts has ended. `failedItself` means that the script has failed although
+ * its divided tests have passed.
+ */
+type AttemptEnd = 'passed' | 'failedByTests' | 'failedItself' | 'stopped';
 
 const NO_FRAMEWORK = 'it has started no known framework; --framework or --list can divide it';
 const NEEDS_ONE_WORKER =
   'the script has failed after its tests; if it needs what they leave in a server or outside the project, add --workers 1';
 
 /**
- * A script in one pool. To the scheduler it is one test, which the first worker runs. Each start of a framework in it is
- * held while its tests are divided, and then ends with their verdict. So the script decides what that verdict means.
+ * The run of a script in one test pool. To the scheduler the script is one test, which the first worker runs. Each
+ * start of a framework in it is held while its tests are divided, and then ends with their verdict. So the script
+ * decides what that verdict means.
  */
 export class ScriptRun implements AsyncDisposable {
   /** Resolves when the script has turned out to run whole. */
@@ -51,16 +55,21 @@ export class ScriptRun implements AsyncDisposable {
   readonly #options: ScriptRunOptions;
   readonly #workers: ScriptWorkers;
   readonly #labels = new Labels();
-  /** By the keys of the starts. */
+  /** The decision about each start, by its key. */
   readonly #decisions = new Map<string, Promise<Decision>>();
   readonly #divided = new Map<string, DividedStart>();
   readonly #becomesWhole = Promise.withResolvers<void>();
-  /** Stops the tests of open starts. They outlive the loss of the first worker, but not the end of its script. */
+  /**
+   * Stops the tests of open starts. These tests outlive the loss of the first worker, but not the end of its script.
+   */
   #stopTests = new AbortController();
-  /** `settled`: another attempt would add nothing. `whole`: further attempts hold no start. */
+  /**
+   * How further attempts run. When it is `settled`, another attempt would add nothing. When it is `whole`, further
+   * attempts hold no start.
+   */
   #state: 'dividing' | 'settled' | 'whole' = 'dividing';
   #hasPassed = false;
-  /** An attempt has failed for another reason than its divided tests. */
+  /** Whether an attempt has failed for another reason than its divided tests. */
   #hasFailedItself = false;
   #hasNoTests = false;
 
@@ -86,12 +95,12 @@ export class ScriptRun implements AsyncDisposable {
     return this.#hasPassed;
   }
 
-  /** Whether all frameworks that it has started have no tests. */
+  /** Whether none of the frameworks that the script has started has any tests. */
   get hasNoTests(): boolean {
     return this.#hasNoTests;
   }
 
-  /** A slot whose worker runs the script with its starts held. */
+  /** Wraps a slot, so that its worker is the first worker, which runs the script with its starts held. */
   leading(slot: Slot<CopyWorkspace>): Slot {
     return {
       ...slot,
@@ -105,10 +114,11 @@ export class ScriptRun implements AsyncDisposable {
     };
   }
 
-  /** Returns when the results are final. */
+  /** Stops the tests of all open starts, and resolves when their results are final. */
   async stopTests(): Promise<void> {
     this.#stopTests.abort();
     for (const [key, decision] of this.#decisions) {
+      // `#answer` has already failed the script with the error of a rejected decision.
       const { answer } = await decision.catch(() => ({ answer: null }));
       if (answer === null) this.#decisions.delete(key);
     }
@@ -141,9 +151,9 @@ export class ScriptRun implements AsyncDisposable {
       return ran;
     }
     const ending = await this.#endingOf(ran);
-    const doubt = await this.#doubtAbout(script, ending);
-    if (doubt !== null) {
-      this.#notify(`\`${this.#options.script.id}\` runs again as one test on one worker, because ${doubt}`);
+    const reason = await this.#reasonToRunAgainWhole(script, ending);
+    if (reason !== null) {
+      this.#notify(`\`${this.#options.script.id}\` runs again as one test on one worker, because ${reason}`);
       this.#divided.clear();
       await Promise.all([this.#stopDividing(), copy.reset(control.signal), emptyFolder(folder)]);
       control.pauseLimits?.(false);
@@ -161,15 +171,15 @@ export class ScriptRun implements AsyncDisposable {
     return { ...ran, ...files, ...(isSettled && { omitsSummary: true }) };
   }
 
-  async #endingOf({ exitCode }: FinishedStep): Promise<Ending> {
+  async #endingOf({ exitCode }: FinishedStep): Promise<AttemptEnd> {
     if (exitCode === null) return 'stopped';
     if (exitCode === 0) return 'passed';
     const decisions = await Promise.all(this.#decisions.values());
     return decisions.some(({ answer }) => answer === 1) ? 'failedByTests' : 'failedItself';
   }
 
-  /** Why the exit code of a script may differ from the one that it would have had alone, or null. */
-  async #doubtAbout({ partialFiles }: HeldScript, ending: Ending): Promise<string | null> {
+  /** Returns why the exit code of a script may differ from the one that it would have had undivided, or null. */
+  async #reasonToRunAgainWhole({ partialFiles }: HeldScript, ending: AttemptEnd): Promise<string | null> {
     if (ending === 'stopped') return null;
     const read = await partialFiles.findRead();
     if (read !== null) return `it reads ${read}, of which each batch has written only its own part`;
@@ -191,7 +201,7 @@ export class ScriptRun implements AsyncDisposable {
     }
   }
 
-  /** Whether the script has also run tests itself. Only further attempts retry or repeat those. */
+  /** Returns whether the script has also run tests itself. Only further attempts retry or repeat those. */
   async #hasUndividedCases(ran: FinishedStep): Promise<boolean> {
     const { framework, script } = this.#options;
     const { results } = await framework.readResults([testOfCommand(script.id)], ran);
@@ -200,10 +210,10 @@ export class ScriptRun implements AsyncDisposable {
 
   async #noteWhole(exitCode: number): Promise<void> {
     const decisions = await Promise.all(this.#decisions.values());
-    const obstacles = decisions.flatMap(({ obstacle }) => obstacle ?? []);
+    const refusals = decisions.flatMap(({ notDivided }) => notDivided ?? []);
     const reason = exitCode === 0 ? NO_FRAMEWORK : 'it has failed before starting any known framework';
-    if (obstacles.length === 0) this.#notify(wholeNotice(this.#options.script.id, reason));
-    this.#hasNoTests = obstacles.length > 0 && obstacles.every((obstacle) => obstacle instanceof NoTests);
+    if (refusals.length === 0) this.#notify(wholeNotice(this.#options.script.id, reason));
+    this.#hasNoTests = refusals.length > 0 && refusals.every((notDivided) => notDivided instanceof NoTests);
     await this.#stopDividing();
   }
 
@@ -246,9 +256,9 @@ export class ScriptRun implements AsyncDisposable {
     } catch (error) {
       if (signal.aborted) return { answer: null };
       if (!(error instanceof NotDivided)) throw error;
-      const place = folder === '.' ? '' : ` in ${folder}`;
-      this.#notify(`\`${text}\`${place} runs as one test on one worker, because ${error.message}`);
-      return { answer: 'run', obstacle: error, ...(divided && { divided }) };
+      const location = folder === '.' ? '' : ` in ${folder}`;
+      this.#notify(`\`${text}\`${location} runs as one test on one worker, because ${error.message}`);
+      return { answer: 'run', notDivided: error, ...(divided && { divided }) };
     }
   }
 

@@ -16,7 +16,7 @@ const LATE = { factor: 2, marginMs: 5000 };
 /** One worker, which takes part in one start at a time. */
 interface Seat {
   readonly name: string;
-  /** Null: this is the first worker. */
+  /** The assistant, or null if this is the first worker. */
   readonly assistant: Assistant | null;
   /** The starts that wait for this worker. */
   readonly wantedBy: Set<DividedStart>;
@@ -25,7 +25,7 @@ interface Seat {
 
 /** Lends the workers of one pool to the open starts of a script, and moves the assistants on to those starts. */
 export class ScriptWorkers implements AsyncDisposable {
-  /** The script whose exit code counts. Null between its attempts. */
+  /** The script whose exit code counts, or null between its attempts. */
   first: HeldScript | null = null;
   /** Whether an assistant has taken part in a start. */
   haveHelped = false;
@@ -38,12 +38,12 @@ export class ScriptWorkers implements AsyncDisposable {
   readonly #repeatsTests: boolean;
   readonly #changed = new Condition();
   readonly #stop = new AbortController();
-  /** No assistant may ask for a machine, because the first worker waits for one. */
+  /** Whether the first worker waits for a machine, so that no assistant may ask for one. */
   #isFirstQueued = false;
 
   /**
-   * @param slots all slots of the pool, with their names. The caller opens the first
-   * @param options `repeatsTests`: a single test may run on several workers
+   * @param slots all slots of the pool, with their names. The caller opens the first.
+   * @param options its `repeatsTests` says whether a single test may run on several workers
    */
   constructor(
     slots: readonly Required<Slot<CopyWorkspace>>[],
@@ -60,7 +60,10 @@ export class ScriptWorkers implements AsyncDisposable {
     }));
   }
 
-  /** Assistants keep their machines until the script ends, so they could keep a replacement of the first worker out. */
+  /**
+   * Opens the first worker, and dismisses the assistants if it gets no machine in time. Assistants keep their machines
+   * until the script ends, so they could keep a replacement of the first worker out.
+   */
   async openFirst(slot: Slot<CopyWorkspace>, signal: AbortSignal, onPlaced: () => void): Promise<CopyWorkspace> {
     const timer = setTimeout(() => {
       this.#isFirstQueued = true;
@@ -79,11 +82,14 @@ export class ScriptWorkers implements AsyncDisposable {
     }
   }
 
-  /** @returns the workers for a start, until `close` is called */
+  /** Returns the workers for a start, which it may use until `close` is called. */
   open(divided: DividedStart): Site {
     for (const other of this.#open.keys()) {
       // Nothing shows which of two equal starts an assistant has reached, and they may differ in their variables.
-      if (other.start.call === divided.start.call) other.needsFirstWorker = divided.needsFirstWorker = true;
+      if (other.start.call === divided.start.call) {
+        other.needsFirstWorker = true;
+        divided.needsFirstWorker = true;
+      }
     }
     this.#open.set(divided, { patienceMs: LATE.factor * (this.first?.ageMs ?? 0) + LATE.marginMs });
     const seats = divided.needsFirstWorker ? this.#seats.slice(0, 1) : this.#seats;
@@ -98,25 +104,25 @@ export class ScriptWorkers implements AsyncDisposable {
     this.update();
   }
 
-  /** Assistants get the same answer when they have to pass this start. */
+  /** Records the first worker's answer to a start. Assistants get the same answer when they have to pass that start. */
   noteAnswer(key: string, answer: Answer): void {
     this.#answers.set(key, answer);
     this.update();
   }
 
   /**
-   * An assistant passes a divided start only on its way to an open one. So it runs no step that the first worker has not run,
-   * and never those after the last tests.
+   * Calls the assistants that the open starts need, and moves them on. An assistant passes a divided start only on its
+   * way to an open one. So it runs no step that the first worker has not run, and never those after the last tests.
    */
   update(): void {
     if (this.#stop.signal.aborted || this.#isFirstQueued) return this.#changed.notify();
     const shared = [...this.#open.keys()].filter(({ needsFirstWorker }) => !needsFirstWorker);
     const demand = shared.reduce((sum, divided) => sum + this.#demandOf(divided), 0);
-    for (const [at, { assistant }] of this.#seats.entries()) {
-      if (at < demand) assistant?.call();
+    for (const [index, { assistant }] of this.#seats.entries()) {
+      if (index < demand) assistant?.call();
       const script = assistant?.script;
       if (!script) continue;
-      const isBehind = at < demand && shared.some(({ start }) => !script.held.has(start.key));
+      const isBehind = index < demand && shared.some(({ start }) => !script.held.has(start.key));
       for (const start of script.held.values()) {
         const answer = this.#answers.get(start.key);
         if (answer === 'run' || (answer !== undefined && isBehind)) script.answer(start, answer);
@@ -186,8 +192,8 @@ export class ScriptWorkers implements AsyncDisposable {
   }
 
   /**
-   * The steps of an assistant may have caused a failure, as by emptying a shared database, so retries wait for those steps.
-   * The wait has a limit, because an assistant may itself wait for a lock that the first worker holds.
+   * Waits until no assistant is running the script's own steps, which may have caused the failure, as by emptying a
+   * shared database. The wait has a limit, because an assistant may itself wait for a lock that the first worker holds.
    */
   async #beforeRetry(divided: DividedStart, signal: AbortSignal): Promise<void> {
     const open = this.#open.get(divided) ?? { patienceMs: 0 };
@@ -198,7 +204,7 @@ export class ScriptWorkers implements AsyncDisposable {
     }
   }
 
-  /** Of the starts that a free worker can take part in, the one that has the fewest workers. */
+  /** Returns the start with the fewest workers among those that a free worker can take part in. */
   #nextFor(seat: Seat): DividedStart | undefined {
     if (seat.worksOn !== null) return undefined;
     const workersOf = (divided: DividedStart): number => this.#seats.filter((one) => one.worksOn === divided).length;
@@ -211,7 +217,7 @@ export class ScriptWorkers implements AsyncDisposable {
       .toSorted((a, b) => workersOf(a) - workersOf(b))[0];
   }
 
-  /** How many workers, including the first, can have a share of the tests of a start. */
+  /** Returns how many workers, including the first, can have a share of the tests of a start. */
   #demandOf({ scheduler, units }: DividedStart): number {
     return this.#repeatsTests && scheduler !== null ? Infinity : units;
   }

@@ -2,33 +2,42 @@ import { posix } from 'node:path';
 import { commandText } from '../frameworks/common/invocation.ts';
 import { PROJECT } from '../project/project-files.ts';
 
-/** These stand for paths that differ between workers, in the command of a start. */
+/** The placeholders in the command of a start for the paths that differ between workers. */
 const WORK_FOLDER = '/quorate-work-folder';
 const INTERPRETERS = '/quorate-interpreters';
-/** A request begins with the number of its words and five fields. */
+/** The number of fields before the words of a request: the number of those words, and five further fields. */
 const HEADER_FIELDS = 6;
 /** A program that a package has installed, and that its interpreter gets as the first argument. */
 const INSTALLED_TOOL = /\/\.?bin\/[^/]+$|\/node_modules\/.+$/;
 
 /** A process on one worker that a script has started, and that may be a framework. It waits for an answer. */
 export interface Start {
-  /** Names the request on its worker. */
+  /** The name of the request on its worker. */
   readonly id: string;
-  /** Equal for the corresponding starts of all workers. */
+  /** A key that is equal for the corresponding starts of all workers. */
   readonly key: string;
-  /** The folder and the command. Several starts of one script can have the same. */
+  /** The folder and the command as one string. Several starts of one script can have the same call. */
   readonly call: string;
-  /** Relative to the root of the project, which is `.`. Null: it is outside. */
+  /**
+   * The folder, relative to the root of the project, which is `.`. It is null if the folder is outside of the project,
+   * or if the worker's paths contain quotes or backslashes.
+   */
   readonly folder: string | null;
-  /** The same on all workers. `onWorker` restores the paths of this one. */
+  /**
+   * The command with placeholders for paths, so that it is the same on all workers. `onWorker` restores the paths of
+   * this worker.
+   */
   readonly command: readonly string[];
-  /** Values with several lines are cut. */
+  /** The variables of the process. A value with several lines is cut after the first. */
   readonly env: Readonly<Record<string, string>>;
-  /** `labelled`: a package manager passes the output on. `redirected`: the script may read it. */
+  /**
+   * Where the output goes. It is `labelled` if a package manager passes it on, and `redirected` if the script may read
+   * it.
+   */
   readonly output: 'shown' | 'labelled' | 'redirected';
   /** A program such as `docker` that the script has used, and whose effects are not confined to the worker. */
   readonly engine: string | null;
-  /** Translates a text that contains words of `command`. */
+  /** Replaces the placeholders in a text that contains words of `command` with the paths of this worker. */
   onWorker(text: string): string;
 }
 
@@ -74,8 +83,8 @@ function startOf(fields: readonly string[], work: string): Omit<Start, 'key'> {
 }
 
 /**
- * The command much as a script has it: `jest src` for `/usr/bin/node /app/node_modules/jest/bin/jest.js src`.
- * @param mask gets each word before it is quoted, because an escape would hide a secret from it
+ * Returns the command much as a script has it: `jest src` for `/usr/bin/node /app/node_modules/jest/bin/jest.js src`.
+ * @param mask hides secrets. It gets each word before that is quoted, because an escape would hide a secret from it.
  */
 export function textOf({ command, folder }: Start, mask: (text: string) => string): string {
   const [program = '', main = '', ...args] = command;
@@ -86,7 +95,7 @@ export function textOf({ command, folder }: Start, mask: (text: string) => strin
   return commandText(words.map((word) => mask(word).replaceAll(own, '').replaceAll(WORK_FOLDER, '…')));
 }
 
-/** Whether other parts of the script may change files while this start is held. */
+/** Returns whether other parts of the script may change files while this start is held. */
 export function mayRunBesideOthers({ output, env }: Start): boolean {
   return output === 'labelled' || /(^| )(-j|--jobserver)/.test(env['MAKEFLAGS'] ?? '');
 }

@@ -15,7 +15,7 @@ import { safeAttachments } from '../../results/report-files.ts';
 import { withDifferences } from './differences.ts';
 import { fileLinks, gallery, leftOut } from './gallery.ts';
 
-/** These keep the page usable when all tests of a large suite fail. */
+/** The limits that keep the page usable when all tests of a large suite fail. */
 const SHOWN = {
   casesPerKind: 500,
   batches: 500,
@@ -24,11 +24,13 @@ const SHOWN = {
   foldedAttempts: 10,
   totalOutputLength: 16 * 1024 * 1024,
 };
-/** `attached`: it never failed, and has attachments. */
+/** The kinds of cases that have details. An `attached` case has never failed, but has attachments. */
 const KINDS = ['failed', 'flaky', 'quarantined', 'attached'] as const;
 type Kind = (typeof KINDS)[number];
 
-/** What differs between two executions that end in the same way. */
+/**
+ * Matches the text that differs between two executions that end in the same way, such as times, addresses and ports.
+ */
 const INCIDENTAL = new RegExp(
   [
     String.raw`\b\d{4}[-/]\d\d[-/]\d\d(?=[T ]\d\d:)`,
@@ -46,7 +48,7 @@ const PATH = /\/[^\s'"():]*/g;
 /** Everything up to the copy of the project, in a job or on this machine. */
 const WORKER_FOLDER = new RegExp(String.raw`^.*/${PROJECT}(?=/|$)`);
 
-/** `number` counts from 1. */
+/** An attempt with its position among those of its case, counted from 1. */
 interface NumberedAttempt extends Attempt {
   readonly number: number;
 }
@@ -61,24 +63,28 @@ export class CaseDetails {
   constructor(report: Report) {
     this.#report = report;
     const shown = KINDS.flatMap((kind) => this.#casesOf(kind).slice(0, SHOWN.casesPerKind));
-    const outputs = shown.reduce((sum, one) => sum + Math.min(failedAttempts(one).length, SHOWN.outputsPerStatus), 0);
-    this.#anchors = new Map(shown.map((one, at) => [one, `case-${at + 1}`]));
+    const outputs = shown.reduce(
+      (sum, testCase) => sum + Math.min(failedAttempts(testCase).length, SHOWN.outputsPerStatus),
+      0,
+    );
+    this.#anchors = new Map(shown.map((testCase, at) => [testCase, `case-${at + 1}`]));
     this.#batchesWithFiles = report.batches.flatMap((batch, at) => (safeAttachments(batch).length > 0 ? at : []));
     this.#outputLength = Math.floor(SHOWN.totalOutputLength / outputs);
   }
 
-  /** Empty if the case is not shown. */
-  anchorOf(one: CaseReport): string {
-    return this.#anchors.get(one) ?? '';
+  /** Returns the id of a case's element, or an empty string if the case is not shown. */
+  anchorOf(testCase: CaseReport): string {
+    return this.#anchors.get(testCase) ?? '';
   }
 
+  /** Returns the details of the cases of one kind. */
   of(kind: Kind): Content {
     const all = this.#casesOf(kind);
-    const shown = all.filter((one) => this.#anchors.has(one)).map((one, at) => this.#case(one, at));
+    const shown = all.filter((testCase) => this.#anchors.has(testCase)).map((testCase, at) => this.#case(testCase, at));
     return all.length > 0 && [shown, leftOut(all.length - shown.length, 'test')];
   }
 
-  /** The files that belong to no case. */
+  /** Returns the files of batches that belong to no case. */
   ofBatches(): Content {
     const shown = this.#batchesWithFiles.slice(0, SHOWN.batches).map((at) => {
       const batch = this.#report.batches[at];
@@ -95,35 +101,39 @@ export class CaseDetails {
   }
 
   #casesOf(kind: Kind): readonly CaseReport[] {
-    const hasOnlyFiles = (one: CaseReport): boolean =>
-      failedAttempts(one).length === 0 && safeAttachments(ownAttempts(one)[0]).length > 0;
-    return this.#report.cases.filter((one) => (kind === 'attached' ? hasOnlyFiles(one) : one.verdict === kind));
+    const hasOnlyFiles = (testCase: CaseReport): boolean =>
+      failedAttempts(testCase).length === 0 && safeAttachments(ownAttempts(testCase)[0]).length > 0;
+    return this.#report.cases.filter((testCase) =>
+      kind === 'attached' ? hasOnlyFiles(testCase) : testCase.verdict === kind,
+    );
   }
 
-  #case(one: CaseReport, at: number): Markup {
-    const { verdict } = one;
-    const attempts = ownAttempts(one);
-    const failed = failedAttempts(one).length;
-    const selector = quotedSelector(one);
+  #case(testCase: CaseReport, at: number): Markup {
+    const { verdict } = testCase;
+    const attempts = ownAttempts(testCase);
+    const failed = failedAttempts(testCase).length;
+    const selector = quotedSelector(testCase);
     const seen = { passed: 0, failed: 0, skipped: 0 };
-    const shown = foldAttempts(attempts).filter(
-      ([first]) => first && (seen[first.status] += 1) <= SHOWN.outputsPerStatus,
-    );
+    const shown = foldAttempts(attempts).filter(([first]) => {
+      if (first === undefined) return false;
+      seen[first.status] += 1;
+      return seen[first.status] <= SHOWN.outputsPerStatus;
+    });
     return element(
       'details',
       { class: verdict, open: verdict === 'failed' && at < SHOWN.expandedCases ? '' : undefined },
       [
         element('summary', {}, [
-          element('b', {}, caseTitle(one)),
+          element('b', {}, caseTitle(testCase)),
           element(
             'small',
             {},
             failed > 0 ? `${failed} of ${formatQuantity(attempts.length, 'attempt')} failed` : verdict,
           ),
-          element('span', {}, failureReason(one)),
+          element('span', {}, failureReason(testCase)),
         ]),
         // Browsers expand the element for a link to its content, but not for a link to itself.
-        element('div', { id: this.anchorOf(one) }, [
+        element('div', { id: this.anchorOf(testCase) }, [
           selector !== null && element('p', {}, 'Select with ', element('code', { class: 'selector' }, selector)),
           shown.map((equal) => this.#attempts(equal)),
           leftOut(attempts.length - shown.flat().length, 'attempt'),

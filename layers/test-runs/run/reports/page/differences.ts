@@ -1,15 +1,20 @@
 import { type Content, element } from '../../results/markup.ts';
 
-/** Each coloured line makes the page larger, so later ones stay plain. */
+/** The most lines of an output that get a colour. Each makes the page larger, so later lines stay plain. */
 const COLOURED_LINES_MAX = 1000;
 
-/** Where the output names the sides, the expected one is green. Otherwise added lines are. */
+/**
+ * The colour of a side of a diff. Where the output names the sides, the expected one is green. Otherwise added lines
+ * are green.
+ */
 type Colour = 'green' | 'red';
 type Style = Colour | 'cause' | 'frame';
 
+/** A diff that has begun in the output. */
 interface Diff {
+  /** The colour of the lines with a minus sign. */
   readonly minus: Colour;
-  /** The column of the signs. Null: that of the first line with a sign, which is indented at least by `indent`. */
+  /** The column of the signs. It is null until the first line with a sign, which is indented at least by `indent`. */
   readonly column: number | null;
   readonly indent: number;
 }
@@ -38,38 +43,49 @@ const SINGLE_LINES: readonly (readonly [RegExp, Style])[] = [
 /** The sign or the label of a coloured line. */
 const PREFIX = /^E?\s*(?:[-+]|[a-zA-Z ]+:)\s*/;
 
-/** The output of a test as text, with colours for the differences that frameworks print. */
+/** Returns the output of a test as text, with colours for the differences that frameworks print. */
 export function withDifferences(output: string): Content {
   const lines = output.split('\n');
   const styles = stylesOf(lines);
-  const isSide = (at: number): boolean => styles[at] === 'green' || styles[at] === 'red';
-  const isPair = (at: number): boolean =>
-    isSide(at) && isSide(at + 1) && styles[at] !== styles[at + 1] && !isSide(at - 1) && !isSide(at + 2);
+  const isSide = (index: number): boolean => styles[index] === 'green' || styles[index] === 'red';
+  const isPair = (index: number): boolean =>
+    isSide(index) &&
+    isSide(index + 1) &&
+    styles[index] !== styles[index + 1] &&
+    !isSide(index - 1) &&
+    !isSide(index + 2);
+  const partnerOf = (index: number): string | undefined => {
+    if (isPair(index)) return lines[index + 1];
+    return isPair(index - 1) ? lines[index - 1] : undefined;
+  };
   let coloured = 0;
-  return lines.map((line, at) => {
-    const style = styles[at];
-    const end = at === lines.length - 1 ? '' : '\n';
-    if (style === undefined || (coloured += 1) > COLOURED_LINES_MAX) return line + end;
-    const other = isPair(at) ? lines[at + 1] : isPair(at - 1) ? lines[at - 1] : undefined;
+  return lines.map((line, index) => {
+    const style = styles[index];
+    const end = index === lines.length - 1 ? '' : '\n';
+    if (style === undefined) return line + end;
+    coloured += 1;
+    if (coloured > COLOURED_LINES_MAX) return line + end;
+    const other = partnerOf(index);
     return [element('span', { class: style }, other === undefined ? line : withChange(line, other)), end];
   });
 }
 
 function stylesOf(lines: readonly string[]): readonly (Style | undefined)[] {
   let diff: Diff | null = null;
-  return lines.map((printed, at) => {
+  return lines.map((printed, index) => {
     // pytest marks each line of an error.
     const line = printed.replace(/^E(?= |$)/, ' ');
     const text = line.trim();
     const indent = line.length - line.trimStart().length;
     if (text === '') return undefined;
     if (diff !== null && !continues(diff, text, indent)) diff = null;
-    diff = diffBegunBy(text, indent, lines[at + 1] ?? '', diff) ?? diff;
+    diff = diffBegunBy(text, indent, lines[index + 1] ?? '', diff) ?? diff;
     if (diff?.column === null && /^[-+](?![-\d])/.test(text)) diff = { ...diff, column: indent };
     if (diff?.column !== indent) return SINGLE_LINES.find(([pattern]) => pattern.test(text))?.[1];
     if (/^\+ \w+ - \w+$/.test(text) && HEADERS.some(({ pattern }) => pattern.test(text))) return undefined;
     if (text.startsWith('-')) return diff.minus;
-    return text.startsWith('+') ? (diff.minus === 'red' ? 'green' : 'red') : undefined;
+    if (!text.startsWith('+')) return undefined;
+    return diff.minus === 'red' ? 'green' : 'red';
   });
 }
 

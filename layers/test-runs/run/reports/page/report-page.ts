@@ -14,7 +14,10 @@ const SLOWEST_SHOWN = 10;
 const VERDICT_WORDS = Object.fromEntries(VERDICTS.map((verdict) => [verdict, inWords(verdict)]));
 const SCRIPT = `(${searchTests.toString()})(document, ${JSON.stringify(VERDICT_WORDS)});`;
 
-/** One HTML file that loads nothing but attached images and videos. Only the list of all tests needs its script. */
+/**
+ * Yields the report as one HTML file that loads nothing but attached images and videos. Only the list of all tests
+ * needs its script.
+ */
 export function* reportPage(report: RunReport): Generator<string, void> {
   const details = new CaseDetails(report);
   const sections = [
@@ -31,15 +34,15 @@ export function* reportPage(report: RunReport): Generator<string, void> {
   yield `<!doctype html>\n<html lang="en">${head(report).source}<body>\n`;
   yield `${header(report).source}\n${element('main', {}, sections).source}\n`;
   yield '<script type="application/json" id="data">[';
-  const ordered = VERDICTS.flatMap((verdict) => report.cases.filter((one) => one.verdict === verdict));
-  for (const [at, one] of ordered.entries())
-    yield `${at === 0 ? '' : ','}\n${JSON.stringify(caseRow(one, details)).replaceAll('<', '\\u003c')}`;
+  const ordered = VERDICTS.flatMap((verdict) => report.cases.filter((testCase) => testCase.verdict === verdict));
+  for (const [at, testCase] of ordered.entries())
+    yield `${at === 0 ? '' : ','}\n${JSON.stringify(caseRow(testCase, details)).replaceAll('<', '\\u003c')}`;
   yield `]</script>\n<script>${SCRIPT}</script>\n</body></html>\n`;
 }
 
-function caseRow(one: CaseReport, details: CaseDetails): Row {
-  const time = one.verdict === 'notRun' ? '' : formatDuration(caseDurationMs(one));
-  return [caseTitle(one), one.verdict, time, details.anchorOf(one), one.test ?? ''];
+function caseRow(testCase: CaseReport, details: CaseDetails): Row {
+  const time = testCase.verdict === 'notRun' ? '' : formatDuration(caseDurationMs(testCase));
+  return [caseTitle(testCase), testCase.verdict, time, details.anchorOf(testCase), testCase.test ?? ''];
 }
 
 function headlineOf({ result, cases }: RunReport): string {
@@ -86,11 +89,11 @@ function section(title: string, content: Content): Content {
 }
 
 function slowest(cases: readonly CaseReport[]): Content {
-  const timed = cases.map((one) => ({ one, ms: caseDurationMs(one) })).filter(({ ms }) => ms > 0);
+  const timed = cases.map((testCase) => ({ testCase, ms: caseDurationMs(testCase) })).filter(({ ms }) => ms > 0);
   const shown = timed.sort((a, b) => b.ms - a.ms).slice(0, SLOWEST_SHOWN);
-  const rows = shown.map(({ one, ms }) =>
+  const rows = shown.map(({ testCase, ms }) =>
     element('tr', {}, [
-      element('td', {}, caseTitle(one)),
+      element('td', {}, caseTitle(testCase)),
       element('td', {}, element('meter', { value: ms, max: shown[0]?.ms, 'aria-hidden': 'true' })),
       element('td', {}, formatDuration(ms)),
     ]),

@@ -1,8 +1,9 @@
 import type { Verdict } from '../../../../../src/testing/report.ts';
 
+/** One case in the page's list of all tests. */
 export type Row = readonly [title: string, verdict: Verdict, time: string, anchor: string, testId: string];
 
-/** What the script uses of the DOM. The types of the whole DOM would be global, and replace those of Node. */
+/** The part of the DOM that the script uses. The types of the whole DOM would be global, and replace those of Node. */
 interface PageDocument {
   getElementById(id: string): PageElement;
   createElement(tag: string): PageElement;
@@ -17,7 +18,10 @@ interface PageElement {
   addEventListener(event: string, listener: () => void): void;
 }
 
-/** Runs in the browser. The page contains the source of this function, so it must not use any value outside of it. */
+/**
+ * Fills and filters the list of all tests in the browser. The page contains the source of this function, so it must not
+ * use any value outside of it.
+ */
 export function searchTests(page: PageDocument, words: Readonly<Record<Verdict, string>>): void {
   const rowsPerStep = 100;
   const byId = (id: string): PageElement => page.getElementById(id);

@@ -1,4 +1,7 @@
-/** A class that is named after a verdict, a result or the end of a batch sets `--tone`. */
+/**
+ * The style sheet of the report page. A class that is named after a verdict, a result or the end of a batch sets
+ * `--tone`.
+ */
 export const STYLE = `
 :root {
   color-scheme: light dark;

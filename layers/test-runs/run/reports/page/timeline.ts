@@ -16,7 +16,7 @@ const KINDS = {
 };
 const NAME_ORDER = new Intl.Collator('en', { numeric: true });
 
-/** One row for each worker, grouped by machine, with a bar for each batch. */
+/** Returns the timeline: one row for each worker, grouped by machine, with a bar for each batch. */
 export function timeline({ batches, totalMs, lowerBoundMs }: RunReport): Content {
   const spanMs = batches.reduce((latest, { endMs }) => Math.max(latest, endMs), Math.max(totalMs, 1));
   const machines = groupsOf(batches, ({ machine }) => machine).map(([machine, own]) => {
