@@ -30,6 +30,7 @@ def call(
     key: str | None = None,
     repeatable: bool | None = None,
 ) -> Any:
+    """Sends a request and returns its JSON. By default, it is repeatable if it has a key or is a GET or PUT."""
     headers = {} if key is None else {"idempotency-key": key}
     if repeatable is None:
         repeatable = key is not None or method in ("GET", "PUT")
@@ -84,5 +85,5 @@ def repeated(*given: str | Iterable[str] | None) -> list[str]:
 
 
 def label_filter(labels: Mapping[str, str] | None, label: str | Iterable[str] | None = None) -> list[str]:
-    """`label` has the form of the HTTP API, NAME=VALUE."""
+    """Returns all labels in the form of the HTTP API, NAME=VALUE, which `label` has already."""
     return repeated(label, [f"{name}={value}" for name, value in (labels or {}).items()])

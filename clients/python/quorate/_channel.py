@@ -18,7 +18,7 @@ cat "$pipes/results" &
 exec cat >"$pipes/calls"
 """
 STDIN, STDOUT = b"\0", b"\1"
-# A node accepts messages of 256 KiB.
+# A node accepts messages of at most 256 KiB.
 INPUT_BYTES = 128 * 1024
 MESSAGE_BYTES = 16 * 1024 * 1024
 
@@ -28,7 +28,7 @@ TWO_BYTE_LENGTH, EIGHT_BYTE_LENGTH = 126, 127
 
 
 class Channel:
-    """Its methods raise ConnectionError once the job or the command has ended."""
+    """The connection to one warm job. All methods raise ConnectionError once the job or the relay has ended."""
 
     def __init__(self, transport: Transport, job: str) -> None:
         headers = {
@@ -60,7 +60,10 @@ class Channel:
         return self._read_output(length)
 
     def end_job(self) -> None:
-        """Waits for the end, because closing the connection would end the relay before it has passed the request on."""
+        """Asks the job to end, and waits for that.
+
+        Closing the connection at once would end the relay before it has passed the request on.
+        """
         self.send(b"")
         with suppress(ConnectionError):
             self.receive()
@@ -81,7 +84,7 @@ class Channel:
         return data
 
     def _read_message(self) -> tuple[int, bytes]:
-        """A proxy may divide a message into several frames, of which only the first has its kind."""
+        """Returns the kind and data of a message. A proxy may split it into frames; only the first has the kind."""
         kind, message = 0, b""
         while True:
             flags, length = self._read(2)
@@ -89,7 +92,8 @@ class Channel:
                 length = int.from_bytes(self._read(2 if length == TWO_BYTE_LENGTH else 8), "big")
             if len(message) + length > MESSAGE_BYTES:
                 raise ProtocolError(f"a message is larger than {MESSAGE_BYTES} bytes")
-            opcode, payload = flags & 0x0F, self._read(length)
+            opcode = flags & 0x0F
+            payload = self._read(length)
             if opcode == CLOSE:
                 raise ConnectionError("the node has closed the WebSocket")
             if opcode == PING:

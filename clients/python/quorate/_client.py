@@ -21,7 +21,7 @@ THIS_MACHINE = re.compile(r"127(\.\d+){3}|(.*\.)?localhost|::1?|0\.0\.0\.0")
 class Client:
     """Calls the HTTP API of a cluster. Threads can share a client.
 
-    Without `urls` it reads QUORATE_URL and QUORATE_TOKEN. It never sends the token of the environment to other `urls`.
+    Without `urls`, the client reads QUORATE_URL and QUORATE_TOKEN. With `urls`, it never uses QUORATE_TOKEN.
     """
 
     def __init__(
@@ -84,14 +84,17 @@ class Client:
         query: Mapping[str, object] | None = None,
         idempotency_key: str | None = None,
     ) -> Any:
-        """Calls any endpoint that returns JSON or nothing. Without a key, only GET and PUT are sent twice."""
+        """Calls any endpoint that returns JSON or nothing.
+
+        Without an `idempotency_key`, only GET and PUT are repeated after a lost response.
+        """
         if not re.fullmatch(r"/[!-~]*", path):
             raise ValueError(f"{path!r} is not a path that starts with / and is percent-encoded")
         return call(self._transport, method.upper(), path, body, query=query, key=idempotency_key)
 
 
 def _variable(name: str) -> str:
-    """Environment files may leave a carriage return or quotation marks."""
+    """Returns an environment variable without the carriage return or quotes that an environment file may leave."""
     return re.sub(r"""^(["'])(.*)\1$""", r"\2", os.environ.get(name, "").rstrip("\r\n"))
 
 
@@ -100,7 +103,7 @@ def _addresses(urls: str | Sequence[str]) -> list[str]:
 
 
 def _warn_if_unencrypted(urls: Sequence[str]) -> None:
-    # A job finds the address of the node that started it, which is on the same machine.
+    # In a job, QUORATE_URL is the address of the node that started the job, which is on the same machine.
     own = _addresses(_variable("QUORATE_URL")) if "QUORATE_JOB_ID" in os.environ else []
     for url in urls:
         if url.startswith("http:") and url not in own and not THIS_MACHINE.fullmatch(urlsplit(url).hostname or ""):

@@ -44,10 +44,12 @@ log = logging.getLogger("quorate")
 
 
 class Cancellation(CancelledError):
-    """The outcome of a call that is no longer wanted. It cancels the future, or is its exception if it is running."""
+    """The outcome of a call that is no longer wanted. The future is cancelled, or raises this if it is running."""
 
 
 class Dispatcher:
+    """Runs calls as the jobs of one group, and settles their futures."""
+
     def __init__(self, client: Client, packer: Packer, group: Group, reuse: Reuse) -> None:
         self._client = client
         self._packer = packer
@@ -62,18 +64,18 @@ class Dispatcher:
         self._unsent_bytes = 0
         self._sending: set[Call] = set()
         self._live: dict[str, Call] = {}
-        """By job, until the job is final or has sent the value."""
+        """The call of each job, by the job's id, until the job is final or has sent the value."""
         self._early: dict[str, str] = {}
         """The states of jobs that started or ended before the response to their batch."""
         self._to_cancel: deque[Call] = deque()
         self._ended: queue.SimpleQueue[tuple[Call, str, str] | None] = queue.SimpleQueue()
         self._closing = False
         self._is_shut_down = False
-        """Unlike `_closing`, this is not set by a failure."""
+        """Whether the executor was shut down. Unlike `_closing`, this is not set by a failure."""
         self._is_terminated = False
         self._has_expired = False
         self._lease_checked_at = time.time()
-        """By the wall clock, because the monotonic one stops while the machine is suspended."""
+        """A time of the wall clock, because the monotonic clock stops while the machine is suspended."""
         self._broken: BaseException | None = None
         self._finished = threading.Event()
         works = (self._send, self._follow, self._explain, self._renew, *[self._fetch] * FETCHERS)
@@ -96,7 +98,7 @@ class Dispatcher:
         return self._has_expired and not self._is_shut_down
 
     def check_lease(self) -> None:
-        """Asks the cluster if renewals were missed. After a suspension, a call can come before the next renewal."""
+        """Renews the lease if renewals were missed, because a call after a suspension may precede the next one."""
         if "lease" not in self._group or self._has_expired or self._is_shut_down:
             return
         if abs(time.time() - self._lease_checked_at) < self._group["lease"]["durationMs"] / 1000 / 2:
@@ -128,19 +130,19 @@ class Dispatcher:
         return call
 
     def _enqueue(self, calls: list[Call]) -> None:
-        """Each of them will get a job. The caller holds the lock."""
+        """Queues calls that will each get a job. The caller must hold the lock."""
         self._unsent.update(dict.fromkeys(calls))
         self._unsent_bytes += sum(len(call.data) for call in calls)
         self._changed.notify_all()
 
     def close(self) -> None:
-        """The threads end when all calls are done."""
+        """Refuses further calls. The threads end when all calls are done."""
         with self._changed:
             self._closing = self._is_shut_down = True
             self._changed.notify_all()
 
     def cancel(self, calls: Iterable[Call] | None = None) -> None:
-        """Cancels in the background those that have not started, by default of all calls."""
+        """Cancels the given calls, or all calls, in the background. Calls that have started continue."""
         with self._changed:
             self._to_cancel.extend(self._open if calls is None else (call for call in calls if call in self._open))
             self._changed.notify_all()
@@ -174,6 +176,7 @@ class Dispatcher:
         return threading.Thread(target=run, name="quorate-executor", daemon=True)
 
     def _break(self, error: BaseException) -> None:
+        """Fails all open calls with the error of a thread, and refuses further calls."""
         with self._changed:
             self._broken = self._broken or error
             self._closing = True
@@ -185,6 +188,7 @@ class Dispatcher:
             self._settle(call, None, error)
 
     def _settle(self, call: Call, value: Any, error: BaseException | None) -> None:
+        """Gives a future its value or its error, which runs its callbacks."""
         with self._changed:
             self._settling += 1
         try:
@@ -217,6 +221,7 @@ class Dispatcher:
             self._changed.notify_all()
 
     def _withdraw(self, call: Call) -> bool:
+        """Tries to keep a call from starting, and returns whether that has succeeded."""
         with self._changed:
             self._changed.wait_for(lambda: call not in self._sending or self._broken is not None)
             if call.running():
@@ -324,7 +329,7 @@ class Dispatcher:
             self._early.clear()
             self._sending.clear()
             self._changed.notify_all()
-        # Their callbacks may cancel other calls of the batch, which waits for the lines above.
+        # The refused calls come last: a callback may cancel another call, which waits until `_sending` is cleared.
         for call, error in refused:
             self._settle(call, None, error)
 
@@ -339,7 +344,7 @@ class Dispatcher:
             self._on_state(job, state)
 
     def _on_state(self, job: str, state: str) -> None:
-        """`state` is one in which the job has started or ended."""
+        """Handles a job that has started or ended."""
         with self._changed:
             call = self._live.get(job) if state in STARTED_STATES else self._live.pop(job, None)
             self._reuse.on_progress()
@@ -369,6 +374,7 @@ class Dispatcher:
             self._enqueue(self._reuse.pause())
 
     def _serve(self, id: str, job: WarmJob) -> None:
+        """Receives the values of a warm job and sends it further calls, until it gets no more."""
         try:
             with closing(Channel(self._client._transport, id)) as channel:
                 while self._on_value(id, job, channel.receive()) and (call := self._next_call(id, job)):
@@ -382,7 +388,7 @@ class Dispatcher:
                 self._changed.notify_all()
 
     def _on_value(self, id: str, job: WarmJob, data: bytes) -> bool:
-        """Returns False if the job or its call has ended meanwhile."""
+        """Settles the call of a warm job with its value. Returns False if the job or the call has ended meanwhile."""
         with self._changed:
             call = self._live.pop(id, None)
             if call is None:
@@ -456,7 +462,7 @@ class Dispatcher:
                     self._enqueue(self._reuse.release())
                 # The capacity may have grown.
                 self._changed.notify_all()
-                # All calls request the same, so the oldest stands for the others.
+                # All jobs request the same resources, so the oldest stands for the others.
                 job = next(iter(self._live), None)
             # The other threads report an unreachable cluster.
             with suppress(QuorateError):
@@ -471,6 +477,7 @@ class Dispatcher:
             del ended
 
     def _conclude(self, call: Call, job: str, state: str) -> None:
+        """Settles a call with the result that its final job has stored, or submits the call again."""
         if call.done():
             return
         if state == "cancelled" and call.is_unwanted and not call.running():
@@ -491,7 +498,7 @@ class Dispatcher:
         self._settle(call, value, failure)
 
     def _submit_again(self, call: Call) -> None:
-        """Its warm job has ended before the call arrived, or has lost the machine."""
+        """Queues a call again whose warm job has ended before the call arrived, or has lost its machine."""
         with self._changed:
             if call in self._open and not self._is_terminated and self._broken is None:
                 call.job = call.warm = None

@@ -67,4 +67,7 @@ class JobError(QuorateError):
 
 
 class RemoteError(QuorateError):
-    """The traceback of an exception in a job: the cause of that exception, or its substitute if it cannot be loaded."""
+    """The traceback of an exception that a call raised in a job.
+
+    This error is the `__cause__` of that exception, or replaces the exception if it cannot be loaded.
+    """

@@ -29,21 +29,21 @@ T = TypeVar("T")
 
 RESERVED_FIELDS = ("command", "stdin", "workdir", "baseEnv", "group")
 NAME_CHARACTERS = 100
-# For a cluster that has no suitable runner yet, and for a token that may not ask for the capacity.
+# This capacity is assumed if the cluster has no suitable runner yet, or the token may not ask for the capacity.
 ASSUMED_CAPACITY = 64
 
-# Their threads keep them alive.
+# Weak references are enough, because a dispatcher's threads keep it alive.
 _dispatchers: weakref.WeakSet[Dispatcher] = weakref.WeakSet()
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_dispatchers.clear)
 
 
 class Executor(concurrent.futures.Executor):
-    """Runs calls in the jobs of one group, and of a new one if the lease of that has expired.
+    """Runs calls as the jobs of a group. If the group's lease expires, later calls run in a new group.
 
-    `max_workers` limits how many run at a time. `spec` has further fields of the jobs, such as `resources`, `image` or
-    `timeout`. `python` is the interpreter on the runners, which must have the same minor version as this one.
-    With `reuse=False`, each call has its own job and interpreter, however many there are.
+    `max_workers` limits how many calls run at a time. `spec` has further fields of the jobs, such as `resources`,
+    `image` or `timeout`. `python` is the interpreter on the runners, which must have the same minor version as this
+    one. With `reuse=False`, each call has its own job and interpreter, however many calls there are.
     """
 
     def __init__(
@@ -82,7 +82,7 @@ class Executor(concurrent.futures.Executor):
 
         self._succession = Succession(start_dispatcher)
         self.group = self._succession.current.group
-        """The id of the group of its latest jobs."""
+        """The id of the group that has the executor's latest jobs."""
         weakref.finalize(self, self._succession.close)
 
     @property
@@ -91,7 +91,10 @@ class Executor(concurrent.futures.Executor):
         return self._count_workers()
 
     def submit(self, fn: Callable[..., T], /, *args: Any, **kwargs: Any) -> concurrent.futures.Future[T]:
-        """Raises PicklingError if the call cannot be serialized. Waits while many bytes are still to be sent."""
+        """Schedules `fn(*args, **kwargs)` on the cluster, and returns its future.
+
+        Blocks while many bytes of earlier calls are unsent. Raises PicklingError if the call cannot be serialized.
+        """
         return self._submit(fn, args, kwargs)
 
     def _submit(self, fn: object, args: object, kwargs: object) -> Call:
@@ -150,6 +153,7 @@ class Executor(concurrent.futures.Executor):
         return results()
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
+        """Refuses further calls. `cancel_futures` cancels those that have not started, and `wait` awaits the rest."""
         self._succession.close()
         if cancel_futures:
             self._succession.cancel()
@@ -181,7 +185,10 @@ def _cancelling(succession: Succession, calls: Collection[Call]) -> Iterator[Non
 
 
 def _patient(client: Client) -> Client:
-    """Long work must survive the restart of a node, while the first requests fail quickly if the address is wrong."""
+    """Returns a copy of the client that waits longer for unreachable nodes.
+
+    Long work must survive the restart of a node, while the first requests must fail quickly if the address is wrong.
+    """
     transport = client._transport
     timeouts = transport.timeouts
     patient = dataclasses.replace(timeouts, unreachable=max(timeouts.unreachable, timeouts.reconnect))
@@ -189,7 +196,7 @@ def _patient(client: Client) -> Client:
 
 
 def _join(dispatchers: list[Dispatcher]) -> None:
-    """An interrupt terminates all of them, and a second one ends the wait."""
+    """Waits for the dispatchers. An interrupt terminates all of them, and a second interrupt ends the wait."""
     try:
         for dispatcher in dispatchers:
             dispatcher.join()
@@ -203,7 +210,7 @@ def _join(dispatchers: list[Dispatcher]) -> None:
 
 @atexit.register
 def _finish_calls() -> None:
-    """As with the executors of the standard library, a program ends when its calls are done."""
+    """Delays the exit of the program until its calls are done, as the executors of the standard library do."""
     is_interrupted = isinstance(getattr(sys, "last_value", None), KeyboardInterrupt)
     dispatchers = list(_dispatchers)
     for dispatcher in dispatchers:

@@ -26,11 +26,16 @@ BYTES = {"content-type": "application/octet-stream"}
 
 
 class Files:
+    """Transfers folders, blobs and the output files of jobs. Use it as `client.files`."""
+
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
     def upload(self, folder: str | os.PathLike[str], *, ignore: Sequence[str] = ()) -> str:
-        """Sends what the cluster lacks of a folder, and returns its `rootDigest`. `ignore` has patterns of names."""
+        """Uploads a folder, and returns its `rootDigest`.
+
+        Only the blobs that the cluster lacks are sent. Names that match a pattern in `ignore` are left out.
+        """
         blobs: list[Blob] = []
         root = scan(Path(folder), [ignore] if isinstance(ignore, str) else ignore, blobs)
         store(self._transport, blobs)
@@ -106,7 +111,7 @@ def _ended_attempt(job: Job, wanted: int | None) -> Attempt | None:
 
 
 def _may_have_lost_outputs(attempt: Attempt) -> bool:
-    """The rule by which a node answers `gone`."""
+    """Returns whether an attempt may have lost its outputs, by the rule with which a node answers `gone`."""
     if attempt["state"] in ("lost", "preempted") or "its outputs could not be kept" in (attempt["reason"] or ""):
         return True
     is_stopped = attempt["state"] in ("cancelled", "timedOut") and attempt["startedAt"] is not None
@@ -142,7 +147,10 @@ def _save(item: OutputEntry, path: Path, response: HTTPResponse) -> None:
 
 
 def _read_or_error(response: HTTPResponse) -> bytes | OSError:
-    """Only errors of the network may repeat the request, so they are kept apart from those of the disk."""
+    """Returns the next chunk, or the error of the network instead of raising it.
+
+    The caller must distinguish that error from those of the disk, because only the former may repeat the request.
+    """
     try:
         return response.read(CHUNK_BYTES)
     except OSError as error:
@@ -163,7 +171,8 @@ def store(transport: Transport, blobs: Iterable[Blob]) -> None:
                 _put_small(transport, batch)
                 batch, size = [], 0
             if blob.size > SMALL_BLOB_BYTES:
-                path, headers = f"/v1/blobs/sha256/{blob.hash}", {**BYTES, "content-length": str(blob.size)}
+                path = f"/v1/blobs/sha256/{blob.hash}"
+                headers = {**BYTES, "content-length": str(blob.size)}
                 request = Request("PUT", path, {}, headers, partial(_unchanged, blob), waits=STORE_SECONDS)
                 transport.send(request, read_json)
             else:
@@ -183,7 +192,7 @@ def _put_small(transport: Transport, blobs: Sequence[Blob]) -> None:
 
 
 def _unchanged(blob: Blob) -> Iterator[bytes]:
-    """Checks the size, on which the framing of the request depends. The node computes the hash."""
+    """Yields a blob's content and checks its size, on which the request's framing depends. The node hashes it."""
     size = 0
     for chunk in chunks_of(blob.source):
         size += len(chunk)

@@ -13,7 +13,7 @@ class WarmJob:
 
     id: str | None = None
     number: int = 0
-    """The position of its latest call."""
+    """The position of the job's latest call, from 0."""
     has_thread: bool = False
     is_idle: bool = False
 
@@ -28,23 +28,23 @@ class Call(Future[Any]):
         self.job: str | None = None
         self.warm: WarmJob | None = None
         self.is_unwanted = False
-        """Whether the cluster was asked to cancel its job."""
+        """Whether the cluster was asked to cancel the call's job."""
         self._withdraw = withdraw
         self._leaving = threading.Lock()
         self._has_left_queue = False
 
     def cancel(self) -> bool:
-        """Returns False if the job has a runner already, which only the cluster knows."""
+        """Cancels the call. Returns False if its job has a runner already, which only the cluster knows."""
         if self.running() or self.done() or not self._withdraw(self):
             return self.cancelled()
         return self.set_cancelled()
 
     def set_cancelled(self) -> bool:
-        """Does not ask the cluster."""
+        """Marks the future as cancelled without asking the cluster."""
         return super().cancel()
 
     def leave_queue(self) -> None:
-        """Marks it as running, or wakes those that wait for it if it is cancelled. `Future` allows that only once."""
+        """Marks the future as running, or wakes its waiters if it is cancelled. `Future` allows that only once."""
         with self._leaving:
             if not self._has_left_queue:
                 self._has_left_queue = True

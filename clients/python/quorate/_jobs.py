@@ -23,11 +23,13 @@ MAX_OUTPUT_BYTES = 16 * 1024 * 1024
 
 
 class LogChunk(NamedTuple):
+    """A piece of what an attempt of a job has printed."""
+
     stream: Literal["stdout", "stderr"]
     data: bytes
     attempt: int
     truncated: bool
-    """The node has dropped output at this place."""
+    """Whether the node has dropped output at this position."""
 
 
 class FinishedJob(NamedTuple):
@@ -39,13 +41,15 @@ class FinishedJob(NamedTuple):
 
 
 class Jobs:
+    """Submits, reads and cancels jobs. Use it as `client.jobs`."""
+
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
     def submit(
         self, spec: JobSpec, *, idempotency_key: str | None = None, key_scope: Literal["token", "group"] | None = None
     ) -> Job:
-        """Returns when a majority has stored the job. Submissions with the same key create one job."""
+        """Submits a job, and returns it when a majority has stored it. Submissions with the same key create one job."""
         # A generated key would be of no use to the other clients of a group.
         key = idempotency_key if key_scope == "group" else key_or_random(idempotency_key)
         return cast(Job, call(self._transport, "POST", "/v1/jobs", spec, query={"keyScope": key_scope}, key=key))
@@ -53,7 +57,10 @@ class Jobs:
     def submit_all(
         self, specs: Iterable[JobSpec | BatchJobSpec], *, idempotency_key: str | None = None
     ) -> list[BatchLine]:
-        """Returns the `id` or the `error` of each job, in order. After an exception, repeat it with the same key."""
+        """Submits many jobs, and returns the `id` or the `error` of each job, in order.
+
+        After an exception, repeat the call with the same `idempotency_key`.
+        """
         key = key_or_random(idempotency_key)
         jobs: list[Mapping[str, Any]] = list(specs)
         refs = [job["ref"] for job in jobs if "ref" in job]
@@ -69,7 +76,7 @@ class Jobs:
         return results
 
     def _submit_lines(self, lines: Sequence[bytes], key: str, first: int) -> list[Any]:
-        """A line is accepted once under its key and number, so all of them may be sent again because of one."""
+        """Submits one batch. A line is accepted once under its key and number, so the whole batch may be repeated."""
 
         def read(response: HTTPResponse) -> list[Any]:
             results = [parse_object(line) for line in response.read().split(b"\n")[:-1]]
@@ -96,14 +103,18 @@ class Jobs:
     def run(
         self, spec: JobSpec, *, idempotency_key: str | None = None, max_output_bytes: int = MAX_OUTPUT_BYTES
     ) -> FinishedJob:
-        """Submits a job and waits for it. A failed job is a result too. An exception, also Ctrl-C, cancels the job."""
+        """Submits a job, waits for it, and returns it with its output.
+
+        A failed job raises no exception. Any exception during the wait, including Ctrl-C, cancels the job.
+        """
         id = self.submit(spec, idempotency_key=idempotency_key)["id"]
         try:
             output = {"stdout": bytearray(), "stderr": bytearray()}
             attempt = 0
             for chunk in self.logs(id, follow=True):
                 if chunk.attempt != attempt:
-                    attempt, output = chunk.attempt, {"stdout": bytearray(), "stderr": bytearray()}
+                    attempt = chunk.attempt
+                    output = {"stdout": bytearray(), "stderr": bytearray()}
                 output[chunk.stream] += chunk.data
                 if len(output[chunk.stream]) > max_output_bytes:
                     raise QuorateError(f"job {id} wrote more than {max_output_bytes} bytes: raise max_output_bytes")
@@ -139,7 +150,7 @@ class Jobs:
         return cast(Job, poll(self._transport, path, lambda job: job["state"] in FINAL_STATES, timeout))
 
     def cancel(self, id: str, *, mode: Literal["any", "queued"] = "any") -> Job:
-        """A running job is final some time later. Raises ApiError `alreadyFinal` if it has ended.
+        """Cancels a job. A running job is final some time later. Raises ApiError `alreadyFinal` if the job has ended.
 
         With the mode `queued`, it raises `wrongState` instead of cancelling a job that has a runner.
         """
@@ -201,7 +212,8 @@ class Jobs:
                 return
 
     def _read_attempt(self, id: str, attempt: int, query: Mapping[str, object]) -> Iterator[LogChunk]:
-        path, accept = f"/v1/jobs/{segment(id)}/logs", "text/event-stream; encoding=base64"
+        path = f"/v1/jobs/{segment(id)}/logs"
+        accept = "text/event-stream; encoding=base64"
         with closing(_streams.follow(self._transport, path, {**query, "attempt": attempt}, accept=accept)) as messages:
             for message in messages:
                 if message.name == "end":
@@ -213,7 +225,7 @@ class Jobs:
 
 
 def _resolve_refs(spec: Mapping[str, Any], ids: Mapping[str, str]) -> Mapping[str, Any]:
-    """A node knows only the refs of one request, so those of earlier ones are replaced with their ids."""
+    """Replaces the refs of earlier requests with their ids, because a node knows only the refs of one request."""
 
     def resolve(link: Mapping[str, Any]) -> Mapping[str, Any]:
         if link.get("ref") not in ids or "job" in link:
@@ -229,11 +241,13 @@ def _resolve_refs(spec: Mapping[str, Any], ids: Mapping[str, str]) -> Mapping[st
 
 
 class Groups:
+    """Creates, reads and ends groups of jobs. Use it as `client.groups`."""
+
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
     def create(self, spec: GroupSpec | None = None, *, idempotency_key: str | None = None) -> Group:
-        """The field `group` of a job puts the job into it."""
+        """Creates a group. To add a job to it, set the job's field `group` to the id of the group."""
         return cast(Group, call(self._transport, "POST", "/v1/groups", spec or {}, key=key_or_random(idempotency_key)))
 
     def get(self, id: str) -> Group:
@@ -244,7 +258,7 @@ class Groups:
         return pages(self._transport, "/v1/groups", filters)
 
     def close(self, id: str) -> Group:
-        """The group accepts no more jobs."""
+        """Closes the group, so that it accepts no more jobs."""
         return cast(Group, call(self._transport, "POST", f"/v1/groups/{segment(id)}/close", repeatable=True))
 
     def cancel(self, id: str) -> Group:
@@ -252,11 +266,11 @@ class Groups:
         return cast(Group, call(self._transport, "POST", f"/v1/groups/{segment(id)}/cancel", repeatable=True))
 
     def renew(self, id: str) -> Group:
-        """Begins the lease of the group again. Raises ApiError `leaseExpired` if that is too late."""
+        """Renews the lease of the group. Raises ApiError `leaseExpired` if the lease has expired."""
         return cast(Group, call(self._transport, "POST", f"/v1/groups/{segment(id)}/renew", repeatable=True))
 
     def keep_lease(self, group: Group) -> AbstractContextManager[None]:
-        """Renews the lease in a thread during a `with` block. The end of the block raises a refusal of a renewal."""
+        """Renews the lease in a thread during a `with` block. A refused renewal raises ApiError when the block ends."""
         return keep_lease(self._transport, group)
 
     def wait(self, id: str, timeout: float | None = None) -> Group:

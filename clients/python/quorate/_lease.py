@@ -21,12 +21,15 @@ RETRY_SECONDS = 1.0
 class Default(Enum):
     """Stands for an argument that the caller has left out."""
 
-    # A program cannot renew a lease while it is suspended or an extension holds the interpreter lock, so it is long.
+    # The lease is long, because a program cannot renew it while suspended or while an extension holds the GIL.
     LEASE = "5m"
 
 
 def create_with_lease(create: Callable[[GroupSpec], Group], spec: GroupSpec, lease: str | Default | None) -> Group:
-    """A cluster that is too old for leases refuses a chosen one, and gets a group without the default one."""
+    """Creates a group with a lease.
+
+    If the cluster is too old for leases, the default lease is left out, while a chosen lease raises ApiError.
+    """
     if lease is None:
         return create(spec)
     if lease is not Default.LEASE:
@@ -42,7 +45,7 @@ def create_with_lease(create: Callable[[GroupSpec], Group], spec: GroupSpec, lea
 def renew_until(
     transport: Transport, group: Group, stop: threading.Event, on_renewed: Callable[[float], None] = lambda _: None
 ) -> None:
-    """Also returns when the group has no lease to renew. Raises ApiError, such as `leaseExpired`, for a refusal.
+    """Renews the lease until `stop` is set or the group has no lease to renew. A refusal raises ApiError.
 
     `on_renewed` gets the time of the wall clock at which a successful renewal was sent.
     """
@@ -90,5 +93,5 @@ def keep_lease(transport: Transport, group: Group) -> Iterator[None]:
 
 
 def _is_refusal(error: QuorateError) -> bool:
-    """The code `badAnswer` comes from a proxy, not from a node."""
+    """Returns whether a node has refused the request for good. The code `badAnswer` comes from a proxy."""
     return isinstance(error, ApiError) and error.status < 500 and not error.retryable and error.code != "badAnswer"

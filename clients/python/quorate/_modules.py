@@ -30,7 +30,7 @@ class TooLargeError(Exception):
 
 
 def local_modules() -> dict[str, bytes]:
-    """Returns the sources by their relative paths.
+    """Returns the sources of the local modules by their relative paths.
 
     A module counts if it is imported already, or if the script or another such module has a statement that imports it.
     """
@@ -57,14 +57,14 @@ def local_modules() -> dict[str, bytes]:
 
 
 def _main_script() -> Path | None:
-    """A notebook, `python -c` and `python -m` have none, and import from the working directory."""
+    """Returns None for a notebook, `python -c` and `python -m`, which import from the working directory."""
     main = sys.modules.get("__main__")
     path = getattr(main, "__file__", None)
     return Path(path).resolve() if path and getattr(main, "__spec__", None) is None and os.path.isfile(path) else None
 
 
 def _imported_by(source: bytes) -> set[str]:
-    """Returns the names of top-level modules. Parsing a large package would take seconds."""
+    """Returns the top-level modules that a source imports. Patterns are used, because parsing can take seconds."""
     text = b"\n".join(IMPORT_LINE.findall(source)).decode("utf-8-sig", errors="replace")
     listed = (name for names in IMPORT_STATEMENT.findall(text) for name in re.findall(r"(?:^|,)\s*(\w+)", names))
     return {name.partition(".")[0] for name in (*listed, *FROM_STATEMENT.findall(text), *IMPORT_CALL.findall(text))}
@@ -85,7 +85,7 @@ def _read_module(folder: Path, name: str, room: int) -> dict[str, bytes]:
 
 
 def _files_of(folder: Path, name: str) -> Iterator[Path]:
-    """Yields nothing if this program would import the module from another place."""
+    """Yields the files of a module, or nothing if this program would import the module from another place."""
     spec = None
     with suppress(ImportError, ValueError):
         spec = importlib.util.find_spec(name)

@@ -31,7 +31,7 @@ from .types import JobSpec
 
 # Larger calls are uploaded, because every member keeps the spec of each job.
 INLINE_CALL_BYTES = 4096
-# `specBytes` of the cluster, less room for the field `group`.
+# This is the cluster's limit `specBytes`, less room for the field `group`.
 SPEC_BYTES = 256 * 1024 - 128
 STDERR_LINES = 20
 
@@ -57,7 +57,10 @@ exit 1"""
 
 @functools.cache
 def runtime() -> bytes:
-    """An archive of this package and cloudpickle. Equal sources give equal bytes, so it is uploaded once."""
+    """Returns an archive of this package and cloudpickle. Equal sources give equal bytes, so it is uploaded once.
+
+    If the token may not upload, the archive is sent in each spec, so its size limits the size of a call.
+    """
     files = {"__main__.py": (resources.files("quorate") / "_task.py").read_bytes()}
     for package in ("quorate", "cloudpickle"):
         sources = (file for file in resources.files(package).iterdir() if file.name.endswith(".py"))
@@ -88,7 +91,7 @@ class _CallPickler(Pickler):
     def __init__(self, file: io.BytesIO) -> None:
         super().__init__(file)
         self.functions: list[FunctionType] = []
-        """Those that were sent with their code and global variables."""
+        """The functions that were sent with their code and global variables."""
 
     def reducer_override(self, value: Any) -> Any:
         reduced = super().reducer_override(value)
@@ -147,12 +150,14 @@ def _threads_for(spec: JobSpec) -> int:
 
 
 class Packer:
+    """Turns the calls of one executor into specs of jobs, and uploads the files that these need."""
+
     def __init__(self, client: Client, spec: JobSpec, python: str | None) -> None:
         pythons = [python] if python else [sys.executable, "python{}.{}".format(*sys.version_info), "python3"]
         self._spec: JobSpec = {"retention": "1d", **spec, "command": ["sh", "-c", SCRIPT, "sh", *pythons]}
         self._threads = _threads_for(spec)
         self._inline_runtimes = [b""]
-        """What standard input may begin with. A call gets the first that leaves room for it."""
+        """The runtimes that standard input may begin with. A call gets the first that leaves room for it."""
         self._folder: bytes | None = None
         """The root of the inputs, or None if the token may not upload."""
         self._shared: list[Blob] = []
@@ -171,18 +176,21 @@ class Packer:
                 self._inline_runtimes = [base64.b85encode(one) for one in (sources, runtime()) if len(one) < SPEC_BYTES]
         else:
             assert isinstance(folder.source, bytes)
-            self._folder, self._shared = folder.source, [archive, folder]
+            self._folder = folder.source
+            self._shared = [archive, folder]
             self._spec["inputs"] = {**self._spec.get("inputs", {}), "rootDigest": folder.name}
 
     def _inherit(self, client: Client) -> bool:
-        """Children get the files and the image of their parent. Returns whether these files contain the runtime."""
-        job, token = os.environ.get("QUORATE_JOB_ID"), client._transport.token or ""
+        """Gives child jobs the files and image of their parent. Returns whether these files contain the runtime."""
+        job = os.environ.get("QUORATE_JOB_ID")
+        token = client._transport.token or ""
         if not job or not token.startswith("qjob_") or token != os.environ.get("QUORATE_TOKEN"):
             return False
         parent = client.jobs.get(job)["spec"]
         if "image" in parent:
             self._spec.setdefault("image", parent["image"])
-        root, inputs = parent.get("inputs", {}).get("rootDigest"), self._spec.get("inputs", {})
+        root = parent.get("inputs", {}).get("rootDigest")
+        inputs = self._spec.get("inputs", {})
         if root is None or "rootDigest" in inputs:
             return False
         self._spec["inputs"] = {**inputs, "rootDigest": root}
@@ -239,7 +247,7 @@ def read_result(client: Client, id: str, state: str) -> Result | None:
 
 
 def load_result(client: Client, id: str, state: str, result: Result | None) -> tuple[Any, BaseException | None]:
-    """Returns the value or the exception of a call. It unpickles, so `id` must be a job of this executor."""
+    """Returns the value or the exception of a call. The result is unpickled, so `id` must be a job of this executor."""
     if result is not None and result.failure is not None:
         return None, _load_exception(f"in job {id}\n{result.failure.rstrip()}", result.data)
     if result is not None and state == "succeeded":

@@ -12,17 +12,17 @@ from .types import JobSpec
 
 # A program with few calls would gain little, so each of them keeps its own job.
 FEW_CALLS = 10
-# The uploads of larger calls share their equal pieces.
+# Larger calls get their own jobs, because their uploads share equal pieces.
 CALL_BYTES = SMALL_BLOB_BYTES
 HELD_BYTES = 64 * 1024 * 1024
-# Each has a thread and a connection.
+# Each warm job has a thread and a connection.
 WARM_JOBS = 64
 CAPACITY_SECONDS = 5.0
 # If no call starts or ends for this long, the calls are long ones, or wait for others that are still held.
 STALL_SECONDS = 10.0
 PAUSE_SECONDS = 60.0
 
-# These mean the same for each call of a job. Others, such as `timeout` and `outputs`, would cover all of them together.
+# These fields mean the same for each call of a job. Others, such as `timeout`, would cover all its calls together.
 SHAREABLE_FIELDS = frozenset(
     (
         *("name", "project", "queue", "labels", "priority", "parent", "awaitedBy", "detach"),
@@ -34,12 +34,13 @@ SHAREABLE_FIELDS = frozenset(
 
 
 def allows_reuse(spec: JobSpec) -> bool:
+    """Returns whether several calls may share a job with this spec."""
     fields = {name for name, value in spec.items() if (name, value) != ("retry", "never")}
     return fields <= SHAREABLE_FIELDS and not spec.get("inputs", {}).get("writable")
 
 
 class Reuse:
-    """Does no I/O, and relies on the lock of its dispatcher. Calls leave it in the order in which they came."""
+    """Holds calls in their order until a job is free. It does no I/O, and relies on the lock of its dispatcher."""
 
     def __init__(self, max_workers: int | None) -> None:
         self._max_workers = max_workers or math.inf
@@ -47,7 +48,7 @@ class Reuse:
         self._held: OrderedDict[Call, None] = OrderedDict()
         self._held_bytes = 0
         self._jobs: set[WarmJob] = set()
-        """Those that may get further calls."""
+        """The warm jobs that may get further calls."""
         self._capacity = 0
         self._measured_at = -math.inf
         self._progress_at = time.monotonic()
@@ -60,7 +61,7 @@ class Reuse:
         return reuse
 
     def hold(self, call: Call) -> list[Call]:
-        """Returns the calls that need jobs of their own now."""
+        """Adds a call, and returns the calls that need jobs of their own now."""
         self._calls += 1
         self._held[call] = None
         self._held_bytes += len(call.data)
@@ -92,7 +93,7 @@ class Reuse:
         self._measured_at = time.monotonic()
 
     def start_jobs(self, busy: int) -> list[Call]:
-        """Returns the calls for the room that the `busy` and the idle jobs leave in the cluster."""
+        """Returns the calls that get new jobs: as many as fit into the cluster beside the `busy` and the idle jobs."""
         idle = sum(job.is_idle for job in self._jobs)
         calls = [self._pop() for _ in range(min(len(self._held), self._capacity - busy) - idle)]
         for call in calls[: WARM_JOBS - len(self._jobs)]:

@@ -19,12 +19,12 @@ class Event(NamedTuple):
     """A change in the cluster. With the kind `gap`, changes were lost: read the current state again."""
 
     id: str
-    """Pass it as `after` to continue behind this event."""
+    """The id of the event. Pass it as `after` to continue with the next event."""
     kind: str
     subject: str
     """The id or name of what changed."""
     data: dict[str, Any] | None
-    """Its new state, or None if it no longer exists."""
+    """The new state of the subject, or None if the subject no longer exists."""
 
 
 class Message(NamedTuple):
@@ -36,7 +36,7 @@ class Message(NamedTuple):
 def follow(
     transport: Transport, path: str, query: Mapping[str, object], after: str = "", accept: str = "text/event-stream"
 ) -> Generator[Message, None, None]:
-    """Yields each message once. It never ends by itself."""
+    """Yields each message once, and reconnects whenever the stream ends."""
     failures = 0
     while True:
         headers = {"accept": accept, **({"last-event-id": after} if after else {})}
@@ -44,13 +44,15 @@ def follow(
         until = transport.follows_until if query.get("follow", True) else None
         request = Request("GET", path, query, headers, patient=True, awaits_quorum_until=until)
         connection, response = transport.open(request)
-        url, reason = transport.url, "the stream ended early"
+        url = transport.url
+        reason = "the stream ended early"
         try:
             with closing(connection), response:
                 for message in _messages(response):
                     if message.name == "error":
                         raise ApiError(parse_object(message.data))
-                    after, failures = message.id or after, 0
+                    after = message.id or after
+                    failures = 0
                     yield message
         except (ApiError, *NETWORK_ERRORS) as error:
             if isinstance(error, ApiError) and not error.retryable:
@@ -64,7 +66,7 @@ def follow(
 
 
 def _messages(response: HTTPResponse) -> Iterator[Message]:
-    """An unfinished message at the end is dropped."""
+    """Yields the messages of one response. An unfinished message at the end is dropped."""
     if response.headers.get_content_type() != "text/event-stream":
         raise ProtocolError("the response is not a stream of events; check the address")
     fields: dict[bytes, list[bytes]] = {}
@@ -78,7 +80,8 @@ def _messages(response: HTTPResponse) -> Iterator[Message]:
         if b"data" in fields:
             event, id = (fields.get(key, [b""])[-1].decode(errors="replace") for key in (b"event", b"id"))
             yield Message(event, id, b"\n".join(fields[b"data"]))
-        fields, room = {}, EVENT_BYTES
+        fields = {}
+        room = EVENT_BYTES
     if len(line) >= room:
         raise ProtocolError(f"an event is larger than {EVENT_BYTES} bytes")
 

@@ -34,7 +34,7 @@ PIPE_FOLDER = "quorate-calls"
 
 LENGTH = struct.Struct(">Q")
 PIPE_BYTES = 64 * 1024
-# A warm job then returns its processors, so that the scheduler can give them to another queue or project.
+# A warm job ends after this time, so that the scheduler can give its processors to another queue or project.
 WARM_SECONDS = 10.0
 SILENT_SECONDS = 3.0
 
@@ -60,7 +60,7 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
             return cached, (value.__wrapped__, value.cache_parameters()), state
         if kind is functools.cached_property:
             return kind, (value.func,), without(value, "lock")
-        # `singledispatch` keeps its cache in one, once it has been called.
+        # `singledispatch` keeps its cache in such a dictionary, once it has been called.
         if kind is weakref.WeakKeyDictionary:
             return kind, (), None, None, iter(list(value.items()))
         if kind in NAMED_TYPES and not is_importable(value):
@@ -104,6 +104,7 @@ def advice_on_loading(error: BaseException) -> str:
 
 
 def run_call(call: bytes) -> tuple[str | None, bytes]:
+    """Returns None and the pickled value of a call, or a traceback and the pickled exception."""
     note = None
     try:
         function, args, kwargs = pickle.loads(call)
@@ -130,7 +131,7 @@ class Result(NamedTuple):
     """How the latest call of a job has ended."""
 
     number: int | None
-    """The position of the call in its job. None: this attempt has run no call."""
+    """The position of the call in its job, or None if this attempt has run no call."""
     failure: str | None = None
     data: bytes = b""
     is_abandoned: bool = False
@@ -142,13 +143,13 @@ class Result(NamedTuple):
 
 
 class Pipes:
-    """Both pipes are open for reading and writing, so a client that is gone shows only as a TimeoutError."""
+    """The pipes to the client. Both are open for reading and writing, so a lost client shows only as a TimeoutError."""
 
     def __init__(self) -> None:
         name = "-".join([PIPE_FOLDER, os.environ["QUORATE_JOB_ID"], os.environ["QUORATE_ATTEMPT"]])
         folder = os.path.join(os.environ["TMPDIR"], name)
         os.mkdir(folder, 0o700)
-        # The relay starts when the second one exists.
+        # The relay starts when the second pipe exists.
         self._calls = self._create(os.path.join(folder, "calls"))
         self._results = self._create(os.path.join(folder, "results"))
 
@@ -158,7 +159,7 @@ class Pipes:
         return os.open(path, os.O_RDWR | os.O_NONBLOCK)
 
     def exchange(self, value: bytes) -> bytes:
-        """Sends a pickled value, and returns the next call. That is empty if the client has no more."""
+        """Sends a pickled value, and returns the next call, which is empty if the client has no more."""
         unsent = memoryview(LENGTH.pack(len(value)) + value)
         while unsent:
             if not select.select([], [self._results], [], SILENT_SECONDS)[1]:
@@ -176,7 +177,7 @@ class Pipes:
 
 
 def surroundings(work: str, outputs: str) -> object:
-    """What a call must leave unchanged for another call to follow it. A new object stands for an unknown state."""
+    """Returns the state that a call must leave unchanged for another to follow, or a new object if it is unknown."""
     try:
         return os.getpid(), os.getcwd(), set(os.listdir(work)) - {"__pycache__"}, os.listdir(outputs)
     except OSError:
@@ -184,7 +185,10 @@ def surroundings(work: str, outputs: str) -> object:
 
 
 def run_calls(call: bytes, outputs: str) -> Result | None:
-    """Runs the call of a warm job and those that follow. Returns the last result, unless the client has confirmed it."""
+    """Runs the call of a warm job and those that follow.
+
+    Returns the last result, or None if the client has confirmed it.
+    """
     # The client may have the result of this call already. It submits again whichever call the lost attempt was running.
     if os.environ["QUORATE_ATTEMPT"] != "1":
         return Result(None)
@@ -218,7 +222,8 @@ def main() -> None:
     sys.path.insert(1, os.getcwd())
     # An installed package comes first, because it also has its data and its compiled parts.
     sys.path.append(os.path.join(os.path.abspath(RUNTIME_FILE), MODULE_FOLDER))
-    outputs, pid = os.environ["QUORATE_OUTPUTS"], os.getpid()
+    outputs = os.environ["QUORATE_OUTPUTS"]
+    pid = os.getpid()
     result = run_calls(call, outputs) if options["is_warm"] else Result(0, *run_call(call))
     if result is None:
         return

@@ -30,7 +30,7 @@ FIRST_PAUSE_SECONDS = 0.05
 LAST_PAUSE_SECONDS = 1.0
 PROBLEM_BYTES = 64 * 1024
 IDLE_CONNECTIONS = 8
-# Shorter than the time after which nodes and proxies close an unused connection.
+# This is shorter than the time after which nodes and proxies close an unused connection.
 IDLE_SECONDS = 4.0
 
 
@@ -40,13 +40,13 @@ class Timeouts:
 
     connect: float = 10
     answer: float = 40
-    """For the next bytes of a response. A node may need 30 s to report that it found no leader."""
+    """How long to wait for the next bytes of a response. A node may need 30 s to report that it found no leader."""
     unreachable: float = 2
     """How long a request is repeated while no node responds, after each was tried once."""
     busy: float = 15
     """How long a request is repeated while nodes respond that they cannot serve it now."""
     reconnect: float = 60
-    """Replaces `unreachable` for waits, streams, batches and executors."""
+    """The time that replaces `unreachable` for waits, streams, batches and executors."""
 
 
 @dataclass(frozen=True)
@@ -56,15 +56,15 @@ class Request:
     query: Mapping[str, object] | Callable[[], Mapping[str, object]] = field(default_factory=dict)
     headers: Mapping[str, str] = field(default_factory=dict)
     body: Callable[[], bytes | Iterable[bytes]] | None = None
-    """Called for each try."""
+    """A function that returns the body. It is called for each try."""
     repeatable: bool = True
-    """Otherwise it is sent again only if it has certainly had no effect."""
+    """Whether the request is safe to repeat. If not, it is sent again only if it has certainly had no effect."""
     patient: bool = False
-    """Whether it is repeated for `Timeouts.reconnect`."""
+    """Whether the request is repeated for `Timeouts.reconnect`."""
     waits: float = 0
     """How long the node may take in addition to `Timeouts.answer`."""
     awaits_quorum_until: float | None = None
-    """Until this monotonic time, it is repeated while a member responds that it has no quorum."""
+    """The monotonic time until which the request is repeated while a member responds that it has no quorum."""
 
 
 class Transport:
@@ -74,7 +74,7 @@ class Transport:
         self.tls = tls
         self.timeouts = timeouts
         self.follows_until: float | None = None
-        """`awaits_quorum_until` for a followed stream, which waits only if the cluster has served this client."""
+        """The `awaits_quorum_until` of a followed stream, which waits only once the cluster has served this client."""
         self._current = 0
         self._lock = threading.Lock()
         self._idle: list[tuple[tuple[int, str], float, HTTPConnection]] = []
@@ -86,7 +86,7 @@ class Transport:
         return self.urls[self._current]
 
     def send(self, request: Request, read: Callable[[HTTPResponse], T]) -> T:
-        """Returns what `read` makes of the first successful response. It is called again if the connection breaks."""
+        """Returns what `read` makes of the first successful response. `read` runs again if the connection breaks."""
 
         def read_and_release(url: str, connection: HTTPConnection, response: HTTPResponse) -> T:
             value = read(response)
@@ -97,7 +97,7 @@ class Transport:
         return self._repeat(request, read_and_release)
 
     def open(self, request: Request) -> tuple[HTTPConnection, HTTPResponse]:
-        """Returns the first successful response unread. The caller closes both."""
+        """Returns the first successful response unread. The caller closes it and its connection."""
         return self._repeat(request, lambda _url, connection, response: (connection, response))
 
     def leave(self) -> None:
@@ -105,11 +105,13 @@ class Transport:
         self._current = (self._current + 1) % len(self.urls)
 
     def _repeat(self, request: Request, use: Callable[[str, HTTPConnection, HTTPResponse], T]) -> T:
+        """Tries the addresses in turn, until one succeeds, an error forbids another try, or the time is up."""
         ends = time.monotonic() + (self.timeouts.reconnect if request.patient else self.timeouts.unreachable)
         failed: dict[str, str] = {}
         busy: ApiError | None = None
         outage: ApiError | None = None
-        outage_try, until = 0, request.awaits_quorum_until
+        outage_try = 0
+        until = request.awaits_quorum_until
         first = self._current
         tries = itertools.count(1)
         while True:
@@ -122,16 +124,19 @@ class Transport:
                 if not error.retryable or not (request.repeatable or is_quorum_loss(error)):
                     raise
                 if until is not None and is_quorum_loss(error):
-                    outage, outage_try, ends = error, number, time.monotonic() + self.timeouts.reconnect
+                    outage = error
+                    outage_try = number
+                    ends = time.monotonic() + self.timeouts.reconnect
                 else:
                     if busy is None:
-                        # The time begins now, because an upload may be refused only at its end.
+                        # The timeout `busy` begins now, because an upload may be refused only at its end.
                         ends = max(ends, time.monotonic() + self.timeouts.busy)
                     busy = error
             except NETWORK_ERRORS as error:
                 failed[url] = reason_of(error)
             else:
-                self._current, self.follows_until = position, math.inf
+                self._current = position
+                self.follows_until = math.inf
                 return value
             if number < len(self.urls):
                 continue
@@ -223,7 +228,7 @@ def _query_text(query: Mapping[str, object]) -> str:
 
 
 def _problem_of(response: HTTPResponse) -> Problem:
-    """A proxy may respond with anything."""
+    """Returns the problem that a response reports, or a substitute, because a proxy may respond with anything."""
     title = response.reason or f"status {response.status}"
     detail = f"{title} (the response has no problem details)"
     problem = {"type": "about:blank", "title": title, "code": "badAnswer", "detail": detail}
@@ -251,14 +256,14 @@ def json_bytes(value: object) -> bytes:
 
 
 def segment(name: str) -> str:
-    """An id as a part of a path."""
+    """Returns an id or name, encoded as a segment of a path."""
     if name in ("", ".", ".."):
         raise ValueError(f"{name!r} is not a valid id or name")
     return quote(name, safe="")
 
 
 def base_url(text: str) -> str:
-    """`HOST:PORT` means `http://HOST:PORT`. The error omits the address, which may contain a password."""
+    """Returns the URL of an address, by default with http://. Errors omit the address, which may have a password."""
     url = urlsplit(text if "://" in text else f"http://{text}")
     if url.scheme not in ("http", "https") or not url.hostname or re.search(r"[@?#\s]", text) or url.port == 0:
         raise ValueError("the address of a node must be an http or https URL with only host, port and path")
@@ -272,5 +277,5 @@ def reason_of(error: BaseException) -> str:
 
 
 def pause(failures: int) -> None:
-    """The delay has jitter, so that not all clients return to a restarted node at once."""
+    """Sleeps before the next try. The delay has jitter, so that not all clients return to a restarted node at once."""
     time.sleep(min(LAST_PAUSE_SECONDS, FIRST_PAUSE_SECONDS * 2 ** min(failures - 1, 10)) * random.uniform(0.5, 1))

@@ -27,7 +27,7 @@ class Blob(NamedTuple):
 
 
 class Entry(NamedTuple):
-    """Entries sort in the order that a folder needs."""
+    """An entry of a folder. Entries sort in the order that a folder needs."""
 
     kind: int
     name: bytes
@@ -35,7 +35,7 @@ class Entry(NamedTuple):
 
 
 def chunks_of(source: bytes | Path) -> Iterator[bytes]:
-    """An OSError would count as a failure of the network while the chunks are sent."""
+    """Yields the content. Raises QuorateError instead of OSError, which would count as a failure of the network."""
     if isinstance(source, bytes):
         yield source
         return
@@ -48,7 +48,8 @@ def chunks_of(source: bytes | Path) -> Iterator[bytes]:
 
 
 def blob_of(source: bytes | Path) -> Blob:
-    digest, size = hashlib.sha256(), 0
+    digest = hashlib.sha256()
+    size = 0
     for chunk in chunks_of(source):
         digest.update(chunk)
         size += len(chunk)

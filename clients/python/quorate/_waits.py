@@ -7,7 +7,7 @@ from typing import Any
 
 
 def why_blocked(explanation: Mapping[str, Any]) -> str | None:
-    """Returns None if the job may start by itself. The text stays the same while its reason lasts."""
+    """Returns why a job cannot start, or None if it may start by itself. The same reason gives the same text."""
     if "deadlock" in explanation:
         return "the jobs that wait for it hold what it needs"
     if explanation["state"] != "queued":

@@ -17,7 +17,7 @@ LEAST_JOBS = 2
 
 
 class Backend(ParallelBackendBase):  # type: ignore[misc]
-    """For `joblib.parallel_config(backend=Backend(executor))`. It does not shut the executor down."""
+    """A backend for `joblib.parallel_config(backend=Backend(executor))`. It does not shut the executor down."""
 
     default_n_jobs = -1
     supports_retrieve_callback = True
@@ -43,7 +43,7 @@ class Backend(ParallelBackendBase):  # type: ignore[misc]
         future.add_done_callback(callback)
         return future
 
-    # This is its name before joblib 1.5.
+    # Before version 1.5, joblib calls `submit` by this name.
     apply_async = submit
 
     def retrieve_result_callback(self, out: Future[Any]) -> Any:

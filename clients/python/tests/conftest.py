@@ -53,7 +53,7 @@ def node() -> Iterator[FakeNode]:
 
 @pytest.fixture
 def dead_url() -> Iterator[str]:
-    """A port that is reserved and refuses connections."""
+    """Yields the URL of a port that is reserved and refuses connections."""
     with socket.socket() as reserved:
         reserved.bind(("127.0.0.1", 0))
         yield f"http://127.0.0.1:{reserved.getsockname()[1]}"

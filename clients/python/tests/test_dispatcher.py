@@ -41,7 +41,7 @@ class FakeCluster:
         self.dispatcher = Dispatcher(fake, fake, view, reuse or Reuse.never())
 
     def start(self, name: str) -> Call:
-        """Returns while the batch waits for `answers`."""
+        """Adds a call, and returns it while its batch still waits for `answers`."""
         call = self.dispatcher.add(name, b"")
         assert self.batches.get(timeout=60) == [name]
         return call

@@ -32,7 +32,7 @@ class WarmCluster(FakeCluster):
         return self.dispatcher.add(name, name.encode())
 
     def run(self, names: str) -> list[Call]:
-        """Returns when the job of the first call runs, and the others wait for it."""
+        """Adds a call for each letter, and returns them once the job of the first runs and the others wait for it."""
         calls = [self.add(name) for name in names]
         assert self.batches.get(timeout=60) == [names[0]]
         self.report("job", names[0], "running")

@@ -26,7 +26,7 @@ class LeasedGroup(FakeCluster):
     def __init__(self) -> None:
         self.renewals = 0
         self.code: str | None = None
-        """With which the cluster refuses renewals and submissions."""
+        """The error code with which the cluster refuses renewals and submissions, or None if it accepts them."""
         self.late_renewal: queue.Queue[ApiError] = queue.Queue()
         self.on_renewed: queue.Queue[Callable[[float], None]] = queue.Queue()
         super().__init__(lease={"durationMs": LEASE_SECONDS * 1000})
