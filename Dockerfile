@@ -1,4 +1,4 @@
-# The program and its packages, bundled into a few files. Node comes with the image.
+# This stage bundles the program and its packages into a few files. Node comes with the base image.
 FROM node:26-trixie-slim AS bundle
 WORKDIR /source
 COPY package.json package-lock.json ./
@@ -19,22 +19,22 @@ WORKDIR /opt/quorate
 COPY --from=bundle /opt/quorate .
 RUN ln -s /opt/quorate/scripts/quorate /usr/local/bin/quorate
 
-# By number, so that Kubernetes can see that it is not root.
+# The user is given by number, so that Kubernetes can verify that it is not root.
 USER 10001:10001
-# All addresses of IPv4, and of IPv6 where it is enabled.
+# The node listens on all IPv4 addresses, and on all IPv6 addresses where IPv6 is enabled.
 ENV QUORATE_DATA=/data QUORATE_HTTP=[::]:8750 QUORATE_P2P=[::]:8751 QUORATE_GRPC=[::]:8752
-# The output of a container is a log.
+# The output of a container goes to a log, where tokens do not belong.
 ENV QUORATE_NO_PRINT_TOKENS=true
 VOLUME /data
-# HTTP, libp2p, gRPC, and libp2p for blobs.
+# The ports are for HTTP, libp2p, gRPC, and libp2p for blobs.
 EXPOSE 8750 8751 8752 8753
 STOPSIGNAL SIGTERM
-# A worker has no port, and exits by itself when it reaches no member.
+# A worker always counts as healthy: it has no port, and exits by itself when it reaches no member.
 # Compose gives up on a container that is unhealthy once, so the start period allows for a slow machine.
 HEALTHCHECK --interval=10s --timeout=10s --start-period=5m --retries=3 \
   CMD tr '\0' ' ' </proc/1/cmdline | grep -q 'quorate worker ' \
   || curl --fail --silent --show-error --noproxy '*' "http://127.0.0.1:${QUORATE_HTTP##*:}/healthz" || exit 1
 
-# Jobs are children of children: tini reaps what they leave behind.
+# Jobs are not direct children of the node, and tini reaps the orphaned processes that they leave behind.
 ENTRYPOINT ["tini", "--", "quorate"]
 CMD ["up"]

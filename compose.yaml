@@ -1,7 +1,7 @@
 # Three nodes on one machine: docker compose up --build
 # The admin token is in the first node's volume: docker compose exec node-1 cat /data/admin.token
 
-x-node: &node # The first node builds it for all three.
+x-node: &node # The first node builds the image for all three.
   image: quorate:local
   pull_policy: never
   restart: unless-stopped
@@ -20,7 +20,7 @@ services:
     <<: *node
     build: .
     environment:
-      # Makes a cluster in an empty folder, and changes nothing in one that has its cluster.
+      # The node creates a cluster if its data folder is empty. Later starts ignore this setting.
       QUORATE_BOOTSTRAP: 'true'
       QUORATE_ADVERTISE: node-1:8751
       QUORATE_ALLOW_HOST: node-1,localhost
@@ -30,7 +30,7 @@ services:
   node-2:
     <<: *joiner
     environment:
-      # The token that the first node made; once this node is a member it needs none.
+      # The first node has created this token. Once this node is a member, it no longer needs one.
       QUORATE_JOIN: '@/first/join.token'
       QUORATE_ADVERTISE: node-2:8751
       QUORATE_ALLOW_HOST: node-2,localhost

@@ -123,7 +123,8 @@ groups:
           summary: 'The next job of {{ $labels.project }} has been queued for more than half an hour.'
           runbook: operations/monitoring.md#quoratejobswait
       - alert: QuoratePoolProblem
-        # A lasting problem may change its kind, which would restart `for`, and be absent for a moment between two tries.
+        # The rule does not use `for`, which would start again whenever a lasting problem changes its kind, or is absent
+        # for a moment between two tries.
         expr: >-
           max by (job, pool, kind) (max_over_time(quorate_pool_problem[2m]) and on (job, instance) quorate_raft_leader == 1) > 0
           and on (job, pool) sum_over_time(
@@ -141,7 +142,7 @@ groups:
           summary: 'A pipeline cannot advance.'
           runbook: operations/monitoring.md#quoratepipelinestuck
       - alert: QuorateBackupFailed
-        # A complete backup that reports a problem sets both to the same time.
+        # A complete backup that reports a problem sets both metrics to the same time.
         expr: (max by (job) (quorate_backup_last_failure_timestamp_seconds) > 0) >= max by (job) (quorate_backup_last_success_timestamp_seconds)
         for: 10m
         labels: { severity: warning }
@@ -149,7 +150,7 @@ groups:
           summary: 'The last backup has failed, or has reported a problem with earlier ones.'
           runbook: operations/monitoring.md#quoratebackupfailed
       - alert: QuorateBackupOld
-        # Lower levels do not record backups.
+        # Clusters below level 3 do not record their backups.
         expr: time() - max by (job) (quorate_backup_last_success_timestamp_seconds) > 3 * 86400 and on (job) quorate_cluster_level >= 3
         for: 6h
         labels: { severity: warning }

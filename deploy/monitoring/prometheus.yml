@@ -3,7 +3,7 @@ rule_files: [alerts.yml]
 scrape_configs:
   - job_name: quorate
     scrape_interval: 15s
-    # For members with --http-tls-cert: https
+    # Use https if the members run with --http-tls-cert.
     scheme: http
     authorization: { credentials_file: quorate.token }
     static_configs:

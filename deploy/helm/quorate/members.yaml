@@ -59,7 +59,7 @@ spec:
         runAsUser: 10001
         runAsGroup: 10001
         fsGroup: 10001
-        # Otherwise each start makes all files of the volume readable by the group, also keys and tokens.
+        # Without this policy, each start makes all files of the volume readable by the group, even keys and tokens.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       affinity:
@@ -72,8 +72,9 @@ spec:
         - name: quorate
           image: quorate:0.5.0
           command: [tini, --, sh, -c]
-          # Only quorate-0 creates a cluster, and only while there is no join token. With one, a pod that lost its volume
-          # joins as a new member; it also asks the first pods, because the node that made the token may be gone.
+          # Only quorate-0 creates a cluster, and only while there is no join token. If there is a token, a pod that has
+          # lost its volume joins as a new member. It also contacts the first three pods, because the node that made the
+          # token may be gone.
           args:
             - |
               if grep -qs '"clusterId":"' "$QUORATE_DATA/format.json"; then
@@ -129,7 +130,8 @@ spec:
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
-          # Jobs are offered the limits. QUORATE_CPU and QUORATE_MEMORY offer less, to leave room for the node itself.
+          # The node offers these limits to jobs. To leave room for the node itself, set QUORATE_CPU and QUORATE_MEMORY
+          # to less.
           resources:
             requests: { cpu: '2', memory: 4Gi }
             limits: { cpu: '2', memory: 4Gi }

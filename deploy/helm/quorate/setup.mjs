@@ -1,4 +1,4 @@
-// The steps that would otherwise be manual. They run in the image of the members, and log no token.
+// The steps that set up a cluster, which would otherwise be manual. They run in the members' image, and log no token.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { request } from 'node:https';
@@ -67,6 +67,7 @@ function isMember() {
   return existsSync(format) && readFileSync(format, 'utf8').includes('"clusterId":"');
 }
 
+/** Repeats an attempt until it succeeds, and logs each failure that differs from the previous one. */
 async function retry(what, attempt) {
   for (let reported = ''; ; await sleep(RETRY_MS)) {
     try {

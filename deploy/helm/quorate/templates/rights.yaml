@@ -4,8 +4,8 @@ metadata:
   name: quorate
   annotations: {{ toJson .Values.members.serviceAccountAnnotations }}
 ---
-# The first member stores the admin token here. It is kept like the volumes: without it, a quorate-0 that has lost its
-# volume would create a second cluster.
+# The first member stores the admin token here. Helm keeps this Secret like the volumes: without it, a quorate-0 that
+# has lost its volume would create a second cluster.
 apiVersion: v1
 kind: Secret
 metadata:
