@@ -15,6 +15,7 @@ import { leakToken } from '../../support/nodes/leak-token.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { kill } from '../../support/processes.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { expectShownOutput } from '../../support/shown-output.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { needs } from '../../support/needs/needs.ts';
 
@@ -49,6 +50,7 @@ describe('an unchanged Bazel', needs('bazel'), () => {
     const run = await bazel.run('test', [...(await at(0)), '//...']);
     expect(run).toMatchObject({ code: 0, stdout: expect.stringContaining('1 test passes') });
     expect(processesOf(run)).toEqual({ remote: expect.any(Number), internal: expect.any(Number) });
+    expectShownOutput('docs/guides/bazel.md', 'Bazel on the cluster', run.stderr);
     expect(await readFile(bazel.built('reports/deep/report.txt'), 'utf8')).toBe('hello 3\n');
     expect(execFileSync(bazel.built('sum'), { encoding: 'utf8' })).toBe('hello 3\n');
   });

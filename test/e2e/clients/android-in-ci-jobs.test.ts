@@ -10,6 +10,7 @@ import { startHere } from '../../support/command-line/command-here.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { LONG_LEASE } from '../../support/nodes/cluster.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { expectShownOutput } from '../../support/shown-output.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 
@@ -134,5 +135,6 @@ describe('the pipelines of two teams', needs('sandboxes', 'adb'), () => {
       verdicts: ['flaky flaky 2', 'ignored skipped 1', 'outlastsBank passed 1'],
     });
     expect(shop.output()).toContain('ignoring fallbackToScreenshots');
+    expectShownOutput('docs/guides/marathon.md', 'Marathon and Android', shop.output().replaceAll('test | ', ''));
   });
 });

@@ -1,6 +1,7 @@
 import { beforeAll, expect, it } from 'vitest';
 import { needs } from '../../support/needs/needs.ts';
 import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
+import { expectShownOutput } from '../../support/shown-output.ts';
 import { buildWith, CACHE_PROJECT, CCACHE, SCCACHE } from '../../support/workloads/build-cache-clients.ts';
 
 // test/extra/build-cache.test.ts has all clients, and kills a member.
@@ -16,7 +17,7 @@ beforeAll(async () => {
 for (const client of [CCACHE, SCCACHE]) {
   it(`gives ${client.name} a hit in a second folder, at another member`, needs(...client.needs), async () => {
     expect(await buildWith(client, cluster().node(0), token)).not.toMatch(client.hit);
-    expect(await buildWith(client, cluster().node(1), token)).toMatch(client.hit);
+    expectShownOutput('docs/guides/build-cache.md', client.name, await buildWith(client, cluster().node(1), token));
   });
 }
 

@@ -12,6 +12,7 @@ import { needs } from '../../support/needs/needs.ts';
 import { LONG_LEASE } from '../../support/nodes/cluster.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { fencedBlocks } from '../../support/shell-blocks.ts';
+import { expectShownOutput } from '../../support/shown-output.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { asUserWithoutRoot, USER } from '../../support/user-without-root.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
@@ -108,6 +109,7 @@ RUN echo 'echo version ${version}' >/bin/app && chmod +x /bin/app && chown 100:1
       const { code, output } = await run(config, `of the ${machine}`);
       expect(code, output).toBe(0);
       expect(output).toMatch(new RegExp(`version of the ${machine}$`, 'm'));
+      expectShownOutput('docs/guides/docker.md', 'Build without privileges', output);
     });
 
     it('passes the name of an image to another machine', async () => {

@@ -1,11 +1,14 @@
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { startHere } from '../../support/command-line/command-here.ts';
 import { runShell } from '../../support/command-line/run-shell.ts';
+import { GitlabServer } from '../../support/gitlab-server.ts';
 import { NodeProcess } from '../../support/nodes/node-process.ts';
 import { killAllOf } from '../../support/processes.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { commandsOf, PAGES } from '../../support/shell-blocks.ts';
+import { expectOutputsOfPage, expectShownOutput } from '../../support/shown-output.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
 import { needs } from '../../support/needs/needs.ts';
 import type { Need } from '../../support/needs/requirements.ts';
@@ -15,15 +18,15 @@ vi.setConfig({ testTimeout: 600_000 });
 
 /** What the commands of a page need and do. */
 interface Reader {
-  /** Besides curl. */
+  /** What the commands need of the machine, besides curl. */
   readonly needs?: readonly Need[];
   /** Creates what the page assumes. Each line that it prints, `WORD=TEXT`, gives a placeholder of the page its value. */
   readonly before?: string;
-  /** What a reader would replace as well. */
+  /** Texts of the page that the test replaces with others, as a reader would. */
   readonly replace?: Readonly<Record<string, string>>;
   /** The commands that exit with another code than 0, as the page says. */
   readonly fails?: readonly string[];
-  /** Part of the output. */
+  /** Texts that the commands must print, besides the output that the page shows. */
   readonly prints?: readonly string[];
 }
 
@@ -48,7 +51,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   'docs/guides/jobs.md': {
     before: 'echo "the private key" > id_ed25519',
     replace: { 'npm publish': `sh -c 'test "$NPM_TOKEN" = "typed by a user"'` },
-    prints: ['hello\n', 'built\nbuilt\nbuilt\n'],
+    prints: ['built\nbuilt\nbuilt\n'],
   },
   'docs/guides/files.md': {
     needs: ['make', 'gcc'],
@@ -64,17 +67,16 @@ const READERS: Readonly<Record<string, Reader>> = {
       'npm install': 'mkdir -p node_modules && echo installed >> node_modules/log',
       'npm test': 'cat node_modules/log',
     },
-    // There is none yet.
+    // There is no such cache yet.
     fails: ['found=$(quorate cache get "$key" --fallback npm- -o node_modules)'],
-    prints: ['dist/app', '42', 'installed\n', 'npm-'],
+    prints: ['42', 'installed\n', 'npm-'],
   },
   'docs/guides/pipelines.md': {
     // The report must be where the page says.
     replace: { 'quorate tests list': 'quorate tests list; ls out/test/.quorate-test/report.html' },
-    prints: ['to run on the cluster', 'passed: 4 passed', '| deployed\n'],
   },
-  'docs/guides/tests.md': { before: 'mkdir t; echo true > t/a.sh', prints: ['passed: 1 passed'] },
-  'docs/guides/tools.md': { prints: ['apple\npear\nelm\noak\n', '{"cancelled":0}'] },
+  'docs/guides/isolation.md': { needs: ['sandboxes'] },
+  'docs/guides/tests.md': { fails: ["quorate test --list 'ls t/*.sh' -- sh {test}"] },
   'docs/operations/security.md': {
     before: `
       echo 'a long value' | quorate secret set DEPLOY_KEY
@@ -158,12 +160,13 @@ async function follow(page: string, env: Readonly<Record<string, string>> = {}):
   const fill = (text: string) => text.replaceAll(/\b[A-Z_]+\b/g, (word) => placeholders.get(word) ?? word);
 
   const { stdout, stderr, failed } = await runShell(fill(script), shell);
-  expect(failed, `${page}:\n${stderr}`).toEqual(fails.map(fill));
+  expect(failed, `${page}:\n${stdout}\n${stderr}`).toEqual(fails.map(fill));
+  expectOutputsOfPage(page, stdout);
   for (const text of prints) expect(stdout).toContain(text);
 }
 
 const TOGETHER = ['README.md', 'docs/operations/running-a-cluster.md'];
-/** `fan-out-page.test.ts` runs the commands of the first in jobs, and `packages.test.ts` the second with a package. */
+/** `fan-out-page.test.ts` runs the first of these pages in jobs, and `packages.test.ts` the second with a package. */
 const ELSEWHERE = ['docs/guides/fan-out.md', 'docs/tutorial.md'];
 const others = PAGES.filter((page) => commandsOf(page) !== '' && ![...TOGETHER, ...ELSEWHERE].includes(page));
 
@@ -189,3 +192,20 @@ it.concurrent(
     await follow('docs/operations/running-a-cluster.md', { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: token });
   },
 );
+
+it('quorate dev prints the address of the console as console.md shows', async () => {
+  const readLog = () => readFile(node.logPath, 'utf8');
+  await expect.poll(readLog).toContain('Open the console');
+  expectShownOutput('docs/guides/console.md', 'The web console', await readLog());
+});
+
+it('connects a GitLab server as gitlab-server.md shows', async () => {
+  const gitlab = await GitlabServer.start();
+  const env = { QUORATE_URL: (await node.requireFile()).http };
+  const server = ['--name', 'gitlab.example', '--url', gitlab.url, '--token', gitlab.token];
+  const connected = await startHere(['gitlab', 'connect', ...server, '--project', 'ci', '--max-jobs', '20'], env).ended;
+  const listed = await startHere(['gitlab', 'list'], env).ended;
+  await startHere(['gitlab', 'disconnect', 'gitlab.example'], env).ended;
+  const output = connected.stdout + listed.stdout.replace(gitlab.url, 'https://gitlab.example');
+  expectShownOutput('docs/guides/gitlab-server.md', 'Connect a server', output);
+});

@@ -1,34 +1,31 @@
-import { readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { fencedBlocks } from '../../support/shell-blocks.ts';
+import { expectShownOutput } from '../../support/shown-output.ts';
 import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 import { needs } from '../../support/needs/needs.ts';
 
-const ROOT = join(import.meta.dirname, '../../..');
+const PAGE = 'docs/guides/fan-out.md';
 const PATH = `${dirname(QUORATE)}:${process.env['PATH'] ?? ''}`;
 
 const cluster = useSharedCluster({ size: 1 });
 
-/** The script below a heading of the page. */
-async function example(heading: string): Promise<string> {
-  const page = await readFile(join(ROOT, 'docs/guides/fan-out.md'), 'utf8');
-  const [, section = ''] = page.split(`\n## ${heading}\n`);
-  const [, script] = /```sh\n(.*?)```/s.exec(section.split('\n## ')[0] ?? '') ?? [];
-  if (script === undefined) throw new Error(`docs/guides/fan-out.md has no script below "${heading}"`);
-  return script;
+/** Returns the script below a heading of the page. */
+function example(heading: string): string {
+  const script = fencedBlocks(PAGE).find((block) => block.heading === heading && block.info === 'sh');
+  return script?.text ?? expect.fail(`${PAGE} has no script below "${heading}"`);
 }
 
-/** With the token of a team, and without naming its project. */
+/** Runs a script as a job, which is submitted with the token of a team and does not name its project. */
 async function runAsJob(script: string, resources: object): Promise<JobView & { readonly stdout: string }> {
   const { api } = cluster().node(0);
-  const team = { authorization: `Bearer ${await api.teamToken('team')}` };
+  const team = { authorization: `Bearer ${await api.teamToken('web')}` };
   const { id } = await api.submit({ command: ['sh', '-euc', script], env: { PATH }, resources }, team);
   const job = await api.waitFinal(id);
   expect(job.state, await api.logs(id, 'stream=stderr')).toBe('succeeded');
-  expect(job.project).toBe('team');
+  expect(job.project).toBe('web');
   return { ...job, stdout: await api.logs(id, 'stream=stdout') };
 }
 
@@ -41,24 +38,23 @@ async function statesOfChildren(parent: string): Promise<Record<string, number>>
 
 describe('the page about jobs that submit jobs', () => {
   it('has no scripts other than those tested here', () => {
-    expect(fencedBlocks('docs/guides/fan-out.md').filter(({ info }) => info === 'sh')).toHaveLength(3);
+    expect(fencedBlocks(PAGE).filter(({ info }) => info === 'sh')).toHaveLength(3);
   });
 
   it('has a working example for the command line', async () => {
-    const { id, stdout } = await runAsJob(await example('With the command line'), { cpu: 0.1 });
-    expect(stdout).toContain('19 succeeded, 1 failed');
-    expect(stdout).toContain('not all succeeded');
+    const { id, stdout } = await runAsJob(example('With the command line'), { cpu: 0.1 });
+    expectShownOutput(PAGE, 'With the command line', stdout);
     expect(await statesOfChildren(id)).toEqual({ succeeded: 19, failed: 1 });
   });
 
   it('has a working example for curl', needs('curl'), async () => {
-    const { id, stdout } = await runAsJob(await example('With curl'), { cpu: 0.1 });
+    const { id, stdout } = await runAsJob(example('With curl'), { cpu: 0.1 });
     expect(JSON.parse(stdout)).toMatchObject({ state: 'finished', counts: { succeeded: 19, failed: 1 } });
     expect(await statesOfChildren(id)).toEqual({ succeeded: 19, failed: 1 });
   });
 
   it('shows how a job continues after its parent has ended', async () => {
-    const { id, stdout } = await runAsJob(await example('A parent that waits lends its processors'), { cpu: 0.1 });
+    const { id, stdout } = await runAsJob(example('A parent that waits lends its processors'), { cpu: 0.1 });
     const { api } = cluster().node(0);
     const last = await api.waitFinal(stdout.trim());
     expect(last.state).toBe('succeeded');

@@ -5,6 +5,7 @@ import { runShell } from '../command-line/run-shell.ts';
 import { NodeProcess } from '../nodes/node-process.ts';
 import { isAlive, processesOf } from '../processes.ts';
 import { commandsOf } from '../shell-blocks.ts';
+import { expectOutputsOfPage } from '../shown-output.ts';
 import { waitUntil } from '../wait-until.ts';
 
 /** Without the checkout and its Node. */
@@ -27,26 +28,11 @@ export async function followTutorial(program: string, folder: string): Promise<v
     const { http } = await node.requireFile();
     const typed = script.replace(START, '').replaceAll('127.0.0.1:8750', http);
     const { stdout, stderr, failed } = await runShell(typed, { folder, env: { PATH, QUORATE_URL: `http://${http}` } });
-    expect(failed, stderr).toEqual(["quorate test --list 'ls tests/*.sh' -- sh {test}", 'quorate pipeline run']);
-    const inOrder = [
-      '^queued: the cluster has no runners$',
-      '^hello$',
-      '^machines +1 running$',
-      '^42$',
-      'got 9, expected 15',
-      '3 of 3 runs failed',
-      '^failed: 2 passed, 1 failed$',
-      '^package +package +skipped',
-      'passed: 3 passed$',
-      '^total.sh$',
-      '^TEST RUN.*\\n.* passed .*\\n.* failed .*\\n.* failed ',
-      '"name":"small"',
-    ];
-    let rest = stdout;
-    for (const text of inOrder) {
-      const found = new RegExp(text, 'm').exec(rest) ?? expect.fail(`no ${text} in:\n${rest}`);
-      rest = rest.slice(found.index + found[0].length);
-    }
+    expect(failed, stdout + stderr).toEqual([
+      "quorate test --list 'ls tests/*.sh' -- sh {test}",
+      'quorate pipeline run',
+    ]);
+    expectOutputsOfPage('docs/tutorial.md', stdout);
     await node.stop('SIGINT');
     await waitUntil('the machines of the pool to end', () => !processesOf(folder).some(isAlive) || null);
   } finally {
